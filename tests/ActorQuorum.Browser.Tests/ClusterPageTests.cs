@@ -112,11 +112,7 @@ public sealed class ClusterPageTests(Browser browser)
     public async Task A_cluster_with_users_asks_for_a_name_and_a_password()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(cluster.PageOf("n1")) };
-        await CallAsync("v3/auth/user/add", """{"name":"root","password":"secret"}""");
-        await CallAsync("v3/auth/user/grant", """{"user":"root","role":"root"}""");
-        await CallAsync("v3/auth/enable", "{}");
-
+        await AddUserAsync(cluster);
         var page = await browser.OpenAsync(cluster.PageOf("n1"));
         await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
         await HeadingAsync(page, "Log in to see this cluster");
@@ -129,12 +125,27 @@ public sealed class ClusterPageTests(Browser browser)
         await page.GetByLabel("Password").FillAsync("secret");
         await logIn.ClickAsync();
         await HeadingAsync(page, "Healthy");
+    }
 
-        async Task CallAsync(string path, string json)
+    [SkippableTheory]
+    [InlineData("keys")]
+    [InlineData("leases")]
+    public async Task A_page_asks_for_a_login_only_once(string route)
+    {
+        await using var cluster = await WebCluster.StartAsync(1);
+        await AddUserAsync(cluster);
+        var requests = 0;
+        var page = await browser.OpenAsync(cluster.PageOf("n1", route), async page =>
         {
-            using var answer = await http.PostAsync(path, new StringContent(json));
-            answer.EnsureSuccessStatusCode();
-        }
+            await page.Clock.InstallAsync();
+            page.Request += (_, request) => requests += request.Method == "POST" ? 1 : 0;
+        });
+        await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
+        await page.GetByText("This cluster has users.").WaitForAsync();
+
+        var before = requests;
+        await page.Clock.RunForAsync(60_000);
+        requests.ShouldBe(before);
     }
 
     [SkippableFact]
@@ -152,7 +163,21 @@ public sealed class ClusterPageTests(Browser browser)
         (await page.TitleAsync()).ShouldNotBe("bad");
     }
 
-    private static Task HeadingAsync(IPage page, string text) => page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true, Level = 1 }).WaitForAsync();
+    private static async Task AddUserAsync(WebCluster cluster)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(cluster.PageOf("n1")) };
+        await CallAsync("v3/auth/user/add", """{"name":"root","password":"secret"}""");
+        await CallAsync("v3/auth/user/grant", """{"user":"root","role":"root"}""");
+        await CallAsync("v3/auth/enable", "{}");
+
+        async Task CallAsync(string path, string json)
+        {
+            using var answer = await http.PostAsync(path, new StringContent(json));
+            answer.EnsureSuccessStatusCode();
+        }
+    }
+
+    internal static Task HeadingAsync(IPage page, string text) => page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true, Level = 1 }).WaitForAsync();
 
     private static ILocator Row(IPage page, string member) => page.Locator($"tr[data-member='{member}']");
 }

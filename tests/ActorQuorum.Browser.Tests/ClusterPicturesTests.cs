@@ -17,21 +17,19 @@ public sealed class ClusterPicturesTests(Browser browser)
         await cluster.StopAsync(first);
         await cluster.LeaderAsync();
         var page = await browser.OpenAsync(cluster.PageOf(await cluster.FollowerAsync()), context: Pictures.Context);
-        await HeadlineAsync(page, "Working, but needs attention");
+        await ClusterPageTests.HeadingAsync(page, "Working, but needs attention");
 
         // The curve needs a few values.
         await page.WaitForFunctionAsync("document.querySelector('polyline')?.points.length > 5");
         await Pictures.TakeAsync(page, "cluster-fault");
         await cluster.StartAsync(first);
-        await HeadlineAsync(page, "Healthy");
+        await ClusterPageTests.HeadingAsync(page, "Healthy");
         await Pictures.TakeAsync(page, "cluster");
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");
         await ending.CancelAsync();
         await Task.WhenAll(writers);
     }
-
-    private static Task HeadlineAsync(IPage page, string text) => page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true }).WaitForAsync();
 
     /// <summary>Writes as long as the pictures are taken, so that they show some load.</summary>
     private static async Task WriteAsync(WebCluster cluster, int writer, CancellationToken cancellationToken)

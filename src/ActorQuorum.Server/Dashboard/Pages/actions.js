@@ -1,9 +1,7 @@
 // Actions of an operator. Each one asks for confirmation. docs/reference/security.md lists the required permissions.
 import {ApiError, call, fromBase64, stream} from './api.js';
 import {confirm, element} from './dom.js';
-import {explain} from './errors.js';
-
-const permissionDenied = 7;
+import {explain, isDenied} from './errors.js';
 
 /** Makes a member the leader. Only the leader can do this, so the pages of other nodes link to its page. */
 export function handOver(member, leader, isHere) {
@@ -79,7 +77,8 @@ export function takeSnapshot(node) {
   }).finally(() => ending.abort());
 }
 
-const nameOf = member => member.name || member.id;
+/** The name of a member, or its id while it has not started. */
+export const nameOf = member => member.name || member.id;
 
 /** The address of another node's page. */
 export const pageOf = member => `${location.protocol}//${member.client}${location.pathname}`;
@@ -91,9 +90,9 @@ async function inPlainWords(run) {
   try {
     return await run();
   } catch (error) {
-    if (error.code === permissionDenied && error.message.startsWith('while there are no users'))
+    if (isDenied(error) && error.message.startsWith('while there are no users'))
       throw new ApiError('Without users, this works only on the machine of the node. Open this page there, or enable authentication.', error.code);
-    if (error.code === permissionDenied && error.message === 'permission denied') throw new ApiError('Only a user with the role root can do this.', error.code);
+    if (isDenied(error) && error.message === 'permission denied') throw new ApiError('Only a user with the role root can do this.', error.code);
     throw explain(error);
   }
 }

@@ -7,7 +7,7 @@ const userName = 'actorquorum.user';
 export const unauthenticated = 16;
 
 /** The code of etcd for a call without a user. */
-const userMissing = 3;
+export const userMissing = 3;
 const lost = 'The node does not answer. It may have stopped, or the network is interrupted.';
 
 /** A refused or failed call. `code` is gRPC's status code, or 0 if there was no answer. */

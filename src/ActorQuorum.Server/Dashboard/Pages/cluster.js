@@ -1,6 +1,6 @@
 // The first screen: whether the cluster is healthy, and what to do if not.
 import {ApiError, isLoggingIn, stream, unauthenticated} from './api.js';
-import {addMember, compact, handOver, pageOf, removeMember, takeSnapshot} from './actions.js';
+import {addMember, compact, handOver, nameOf, pageOf, removeMember, takeSnapshot} from './actions.js';
 import {element, fill, patch, svg} from './dom.js';
 import {pause} from './live.js';
 
@@ -129,7 +129,7 @@ function lostOf(error, overview) {
 function numbersOf(overview, rates) {
   const leader = (overview.members ?? []).find(member => member.id === overview.leader);
   return [
-    number('Leader', leader ? leader.name || leader.id : 'none', `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
+    number('Leader', leader ? nameOf(leader) : 'none', `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
     number('Requests', 'requests_per_second' in overview ? `${count(overview.requests_per_second)}/s` : '–', sparkline(rates)),
     number('Write time (p99)', milliseconds(overview.write_p99_ms)),
     number('Revision', count(overview.revision ?? 0)),
@@ -163,7 +163,7 @@ function membersOf(overview) {
 }
 
 function rowOf(member, overview) {
-  const name = member.name || member.id;
+  const name = nameOf(member);
   const tag = {leader: 'accent', unreachable: 'bad', silent: 'bad', candidate: 'warn'}[member.role];
 
   // The members answer at slightly different times, so a busy one always seems to be a little behind.
@@ -191,7 +191,7 @@ function rowOf(member, overview) {
 
 /** Links to the page of another node. Nodes without a client address have none. */
 function linkTo(member) {
-  const name = member.name || member.id;
+  const name = nameOf(member);
   return member.client ? element('a', {href: pageOf(member)}, name) : name;
 }
 

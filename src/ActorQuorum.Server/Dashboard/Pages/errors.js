@@ -1,4 +1,6 @@
 // Says in plain words what a failed call means, and what to do.
+import {unauthenticated, userMissing} from './api.js';
+
 const texts = {
   'no leader': 'The cluster has no leader, because too few members can reach each other. Nothing was changed.',
   'request timed out': 'The cluster did not answer in time.',
@@ -20,7 +22,7 @@ export function explain(error) {
 export const isDenied = error => error.code === 7;
 
 /** The seconds until a failed call is repeated. After a refusal for missing permissions or a missing login, this is an hour. */
-export const retryAfter = error => isDenied(error) || error.code === 3 ? 3600 : 3;
+export const retryAfter = error => isDenied(error) || [userMissing, unauthenticated].includes(error.code) ? 3600 : 3;
 
 /** Whether a revision cannot be read because its history was deleted. */
 export const isCompacted = error => error.code === 11;

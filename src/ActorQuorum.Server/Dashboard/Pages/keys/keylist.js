@@ -4,6 +4,9 @@ import {mark} from '../live.js';
 import {addressOf, nameNodes} from './names.js';
 import {preview} from './values.js';
 
+/** A number of keys in words. */
+export const keysText = number => number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`;
+
 const goneFor = 1500;
 
 /**
@@ -32,12 +35,12 @@ export function keyList(folder, linkOf, open) {
   }
 
   function insert(entry) {
-    const [value, number] = [element('td', {class: 'text'}), element('td', {class: 'number muted'})];
+    const [value, number] = [element('td'), element('td', {class: 'number muted'})];
     const name = nameNodes(entry.key.slice(folder.length));
     const link = entry.isFolder
       ? element('a', {href: addressOf('keys', {prefix: entry.key})}, name)
       : element('a', {href: linkOf(entry.key), onclick: event => openHere(event, entry.key)}, name.length === 0 ? '(empty name)' : name);
-    const node = element('tr', {'data-key': entry.key, class: entry.isFolder && 'folder'}, element('th', {scope: 'row'}, link), value, number);
+    const node = element('tr', {'data-key': entry.key}, element('th', {scope: 'row'}, link), value, number);
     const row = {node, link, value, number};
     let next = null;
     for (let last = body.lastElementChild; last && last.dataset.key > entry.key; last = last.previousElementSibling) next = last;
@@ -83,7 +86,7 @@ export function keyList(folder, linkOf, open) {
       const row = rows.get(key);
       if (!row) return;
       if (number === 0) return remove(key);
-      const text = number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`;
+      const text = keysText(number);
       if (row.value.textContent === text) return;
       if (row.value.textContent) mark(row.node);
       fill(row.value, element('span', {class: 'muted'}, text));

@@ -3,8 +3,8 @@ import {keepAddress} from '../app.js';
 import {element, fill} from '../dom.js';
 import {createKey} from './editing.js';
 import {isDenied, retryAfter} from '../errors.js';
-import {showKey} from './key.js';
-import {keyList} from './keylist.js';
+import {showKey} from './keypanel.js';
+import {keyList, keysText} from './keylist.js';
 import {repeat, watch} from '../live.js';
 import {addressOf, endOf, folderBelow, foldersOf, fromParameter, keyOf, keyText, nameNodes, toParameter} from './names.js';
 import {readableRanges} from './permissions.js';
@@ -147,7 +147,7 @@ export function open(root, parameters) {
   }
 
   function showCount(name, number) {
-    if (name === prefix) fill(count, number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`);
+    if (name === prefix) fill(count, keysText(number));
     else list.count(name, number);
   }
 

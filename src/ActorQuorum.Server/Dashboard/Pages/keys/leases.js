@@ -4,7 +4,7 @@ import {isDenied, retryAfter} from '../errors.js';
 import {leaseRow, lockRow} from './leaserows.js';
 import {repeat} from '../live.js';
 import {readLeases, readLocks} from './locks.js';
-import {rowsOf} from './rows.js';
+import {rowsOf} from './liverows.js';
 
 const periodSeconds = 2;
 const leasesPerSecond = 25;

@@ -16,8 +16,8 @@ export const colourOf = term => term === 0 ? {'--saturation': '0%'} : {'--hue': 
 export function createStage(onResize) {
   const border = svg('path', {class: 'border'});
   const cuts = svg('g', {class: 'cuts'});
-  const dots = svg('g', {class: 'messages'});
-  const circles = svg('g', {class: 'nodes'});
+  const dots = svg('g');
+  const circles = svg('g');
   const root = svg('svg', {class: 'stage', role: 'img', 'aria-label': 'The nodes and the messages between them. The list of events contains the same information.'}, border, cuts, dots, circles);
   const places = new Map();
   let drawn = null;

@@ -1,7 +1,7 @@
 // Shows a run: the picture, its controls, the list of events, and the logs.
 import {element, fill} from '../dom.js';
-import {createHistory} from './history.js';
-import {createLogs} from './logs.js';
+import {createHistory} from './eventlist.js';
+import {createLogs} from './logtable.js';
 import {topics} from './messages.js';
 import {createPlayer} from './player.js';
 import {load} from './run.js';
