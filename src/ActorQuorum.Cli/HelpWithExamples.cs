@@ -4,13 +4,6 @@ using System.CommandLine.Invocation;
 
 namespace ActorQuorum.Cli;
 
-internal sealed class DocumentedCommand(string name, string description, params string[] examples) : Command(name, description)
-{
-    public IReadOnlyList<string> Examples { get; } = examples;
-
-    public IReadOnlyList<string> Details { get; init; } = [];
-}
-
 internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLineAction
 {
     private static readonly string[] TourExamples =

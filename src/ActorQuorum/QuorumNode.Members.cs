@@ -108,7 +108,7 @@ public sealed partial class QuorumNode : IMembershipNode
         ArgumentNullException.ThrowIfNull(members);
         return members.Count <= Membership.MaxMembers
             ? [.. members]
-            : throw Refused(QuorumError.NoSuchMember, $"{members.Count} members are named, and a cluster has at most {Membership.MaxMembers}");
+            : throw Refused(QuorumError.NoSuchMember, $"the request contains {members.Count} members, but a cluster has at most {Membership.MaxMembers}");
     }
 
     /// <summary>Applies the rules for members in a configuration file, because all members must always be able to read the log.</summary>

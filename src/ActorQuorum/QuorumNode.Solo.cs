@@ -142,7 +142,7 @@ public sealed partial class QuorumNode : ISoloNode
     {
         ProcessorRun.RefuseWithin();
         cancellationToken.ThrowIfCancellationRequested();
-        if (IsStopping) throw Refused(QuorumError.Stopped, "the node stops");
+        if (IsStopping) throw Refused(QuorumError.Stopped, "the node is stopping");
         if (!await _restartGate.WaitAsync(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
             throw Refused(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; repeat the request later");
         try
@@ -223,8 +223,9 @@ public sealed partial class QuorumNode : ISoloNode
         }
 
         if (failure is null) return;
-        _services.Logger.LogError(failure, "{Node} could not finish the change. Its status shows whether it continues with the old data or the new data: {Reason}", _options.Name, failure.Message);
-        throw new IOException($"{_options.Name} could not finish the change. Its status shows whether it continues with the old data or the new data: {failure.Message}", failure);
+        var problem = $"could not finish the change. Its status shows whether it continues with the old data or the new data: {failure.Message}";
+        _services.Logger.LogError(failure, "{Node} {Problem}", _options.Name, problem);
+        throw new IOException($"{_options.Name} {problem}", failure);
     }
 
     /// <summary>

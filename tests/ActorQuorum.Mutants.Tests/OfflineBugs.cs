@@ -17,7 +17,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
         Of("Solo", "solo keeps its cluster id", new Edit(Stopped, "            ClusterId = DataDirectory.Draw(newClusterId), Inc", "            ClusterId = Identity.ClusterId, Inc")),
         Of("Solo", "solo keeps the members", new Edit(One, "[.. held.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())]", "[.. held.Entries]")),
         Of("Solo", "solo goes on with what is in its snapshot alone",
-            new Edit(One, "var index = held.LastIndex + 1;", "var index = mark.Index + 1;"),
+            new Edit(One, "var index = held.LastIndex + 1;", "var index = snapshot.Index + 1;"),
             new Edit(One, "[.. held.Entries, new Entry(", "[.. held.Entries.Where(entry => entry.Index < index), new Entry(")),
         Of("Reset", "reset keeps the incarnation", new Edit(
             Stopped, "Incarnation = DataDirectory.Draw(newIncarnation), Era = Identity.Era + 1, IsReset = true }", "Incarnation = Identity.Incarnation, Era = Identity.Era + 1, IsReset = true }")),

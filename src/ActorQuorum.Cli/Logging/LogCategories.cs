@@ -10,7 +10,7 @@ internal static class LogCategories
     /// <summary>Returns the sources with their own level. A source includes all that begin with its name.</summary>
     public static IEnumerable<(string Source, LogEventLevel Level)> Of(CategoryLevels levels)
     {
-        (string Source, LogLevel? Level)[] rooms =
+        (string Source, LogLevel? Level)[] categories =
         [
             ("ActorQuorum.Node", levels.Node),
             ("ActorQuorum.Election", levels.Election),
@@ -21,7 +21,7 @@ internal static class LogCategories
             ("ActorQuorum.Cli", levels.Process),
             ("Microsoft", levels.Http),
         ];
-        return rooms.Where(room => room.Level is not null).Select(room => (room.Source, Level(room.Level!.Value)));
+        return categories.Where(category => category.Level is not null).Select(category => (category.Source, Level(category.Level!.Value)));
     }
 
     public static LogEventLevel Level(LogLevel level) => level switch

@@ -142,7 +142,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         if (!ulong.TryParse(query["seed"], NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
             throw new CommandFailedException(ExitCode.Usage, $"'{query["seed"]}' is not a seed. A seed is a whole number.");
         var usual = RunSettings.Default;
-        var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", usual.Nodes, int.MaxValue), 1, 15);
+        var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", usual.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
         var duration = TimeSpan.FromSeconds(Number(query, "duration", usual.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
         var length = TimeSpan.FromSeconds(Number(query, "length", RecordingWindow.DefaultLength.TotalSeconds, RecordingWindow.MaxLength.TotalSeconds));
         TimeSpan? from = query.ContainsKey("from") ? TimeSpan.FromSeconds(Number(query, "from", 0, TimeSpan.FromDays(2).TotalSeconds)) : null;

@@ -20,15 +20,7 @@ internal static class ReplaySession
             Console.WriteLine($"Port {ReplayServer.UsualPort} is in use. To share a link, replace the port in it with {ReplayServer.UsualPort}.");
         Console.WriteLine("Press Ctrl-C to stop.");
         OpenBrowser(address);
-        try
-        {
-            await Task.Delay(Timeout.Infinite, stop.Requested);
-        }
-        catch (OperationCanceledException)
-        {
-            // The user pressed Ctrl-C.
-        }
-
+        await Task.Delay(Timeout.Infinite, stop.Requested).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ExitCode.Ok;
     }
 

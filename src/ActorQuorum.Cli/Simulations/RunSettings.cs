@@ -11,6 +11,8 @@ namespace ActorQuorum.Cli.Simulations;
 /// <param name="Faults">The names of the faults.</param>
 internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 {
+    public const int MaxNodes = 15;
+
     private readonly (ImmutableArray<FaultKind> Allowed, Predicate<ulong> ChangesMembers) _faults = FaultNames.Parse(Faults);
 
     /// <summary>The settings if there are no options.</summary>

@@ -20,6 +20,22 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
         return new(first, last);
     }
 
+    /// <summary>Runs all seeds, one per core at a time.</summary>
+    /// <param name="run">Runs a seed.</param>
+    /// <param name="isOver">Whether to start no more seeds.</param>
+    /// <param name="cancellationToken">Cancels the run.</param>
+    public Task RunAsync(Action<ulong> run, Func<bool> isOver, CancellationToken cancellationToken)
+    {
+        var (next, last, count) = (First - 1, Last, Count);
+        var options = new ParallelOptions { CancellationToken = cancellationToken };
+        return Task.Run(
+            () => Parallel.For(0, Math.Min(Environment.ProcessorCount, count), options, _ =>
+            {
+                while (!isOver() && !cancellationToken.IsCancellationRequested && Interlocked.Increment(ref next) is var seed && seed <= last) run(seed);
+            }),
+            cancellationToken);
+    }
+
     private static bool TryParse(string text, out ulong value) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 }

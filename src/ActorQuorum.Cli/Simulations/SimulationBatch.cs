@@ -4,8 +4,6 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.Cli.Simulations;
 
-internal sealed record FailedSeed(ulong Seed, string Reason);
-
 /// <summary>Runs many seeds, one per core at a time. Each run uses one thread, so its result depends only on its seed.</summary>
 internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, SeedRange seeds)
 {
@@ -34,22 +32,7 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
     }
 
     /// <summary>Runs all seeds until one fails.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) => Task.Run(
-        () =>
-        {
-            var next = seeds.First - 1;
-            var options = new ParallelOptions { CancellationToken = cancellationToken };
-            Parallel.For(0, Math.Min(Environment.ProcessorCount, seeds.Count), options, _ =>
-            {
-                while (Failed is null && !cancellationToken.IsCancellationRequested)
-                {
-                    var seed = Interlocked.Increment(ref next);
-                    if (seed > seeds.Last) return;
-                    RunOne(seed);
-                }
-            });
-        },
-        cancellationToken);
+    public Task RunAsync(CancellationToken cancellationToken) => seeds.RunAsync(RunOne, () => Failed is not null, cancellationToken);
 
     private void RunOne(ulong seed)
     {
@@ -69,7 +52,7 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
         {
             lock (_gate)
                 if (Failed is null || seed < Failed.Seed)
-                    Failed = new(seed, broken is GuaranteeViolationException ? broken.Message : broken.ToString());
+                    Failed = FailedSeed.Of(seed, broken);
         }
 
         Interlocked.Increment(ref _done);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Cli.Simulations;
@@ -20,26 +19,11 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
         var before = DateTime.UtcNow;
-        await Task.Run(() => RunAll(cancellationToken), cancellationToken);
+        await seeds.RunAsync(RunOne, () => _failed is not null, cancellationToken);
         Summarize((DateTime.UtcNow - before).TotalSeconds);
         if (_failed is not { } failed) return ExitCode.Ok;
         Explain(failed);
         return ExitCode.Failed;
-    }
-
-    private void RunAll(CancellationToken cancellationToken)
-    {
-        var next = seeds.First - 1;
-        var options = new ParallelOptions { CancellationToken = cancellationToken };
-        Parallel.For(0, Math.Min(Environment.ProcessorCount, seeds.Count), options, _ =>
-        {
-            while (_failed is null && !cancellationToken.IsCancellationRequested)
-            {
-                var seed = Interlocked.Increment(ref next);
-                if (seed > seeds.Last) return;
-                RunOne(seed);
-            }
-        });
     }
 
     private void RunOne(ulong seed)
@@ -51,7 +35,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
             {
                 _reached.Add(report.Reached);
                 _virtual += report.Virtual;
-                if (report.Peace > _maxSettleTime) _maxSettleTime = report.Peace;
+                if (report.SettleTime > _maxSettleTime) _maxSettleTime = report.SettleTime;
                 _last = report;
             }
         }
@@ -61,7 +45,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
         {
             lock (_gate)
                 if (_failed is null || seed < _failed.Seed)
-                    _failed = new(seed, broken is GuaranteeViolationException ? broken.Message : broken.ToString());
+                    _failed = FailedSeed.Of(seed, broken);
         }
 
         Interlocked.Increment(ref _done);

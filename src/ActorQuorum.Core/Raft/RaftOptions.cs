@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft;
@@ -73,30 +72,4 @@ internal sealed record RaftOptions
 
     /// <summary>The largest total size of these entries.</summary>
     public long HeldSizeBytes { get; init; } = 1L << 30;
-}
-
-/// <summary>The state that a node finds on its disk when it starts.</summary>
-/// <param name="State">Term, vote and identity.</param>
-/// <param name="Entries">All entries after <see cref="Base"/>, without gaps.</param>
-internal sealed record DurableState(HardState State, IReadOnlyList<Entry> Entries)
-{
-    public LogBase Base { get; init; } = new(0, 0, IsReset: false);
-
-    /// <summary>
-    /// The snapshot that the state machine was restored from. Its last entry can be after the end of the log if the node died during an
-    /// installation.
-    /// </summary>
-    public SnapshotMetadata Snapshot { get; init; } = SnapshotMetadata.None;
-
-    /// <summary>The index of the last entry, or of the base if there are no entries.</summary>
-    public long LastIndex => Base.Index + Entries.Count;
-
-    /// <summary>The term of the last entry, or of the base if there are no entries.</summary>
-    public long LastTerm => Entries.Count > 0 ? Entries[^1].Term : Base.Term;
-
-    /// <summary>Returns the latest configuration in the snapshot and the log; empty if there is none.</summary>
-    public Membership LatestMembership() => Snapshot.After([.. Entries.Where(entry => entry.Index > Snapshot.Index)]).Membership;
-
-    /// <summary>The state of an empty disk.</summary>
-    public static DurableState Empty { get; } = new(HardState.Initial, []);
 }

@@ -89,12 +89,9 @@ internal sealed class HealthReport
 
         if (Ready < Needed)
         {
-            _notices.Add(new()
-            {
-                Severity = Health.Impaired,
-                Problem = "Are the missing members lost for good?",
-                Remedy = "Then aq recover makes a new cluster of a remaining node and its data (docs/snapshots.md).",
-            });
+            Add(
+                Health.Impaired, "Are the missing members lost for good?",
+                "Then aq recover makes a new cluster of a remaining node and its data (docs/guides/replace-a-lost-member.md).");
             return (Health.Bad, "No quorum", $"{Ready} of {Voters} voting members can be reached from here, and {Needed} are needed. Until then, clients cannot write.");
         }
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Surveys;
-using ActorQuorum.Metrics;
 
 namespace ActorQuorum.Server.Dashboard;
 
@@ -70,7 +69,7 @@ internal sealed class ObservedMember
 
     private IReadOnlyList<long> Latest(Func<NodeSummary, IReadOnlyList<long>> countsOf)
     {
-        if (Summary is null) return new long[DurationBuckets.Seconds.Length + 1];
+        if (Summary is null) return [];
         var (first, last) = (countsOf(_summaries.Peek()), countsOf(Summary));
         long[] latest = [.. last.Zip(first, (after, before) => after - before)];
         return latest.Any(count => count > 0) ? latest : last;

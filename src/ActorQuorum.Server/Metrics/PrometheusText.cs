@@ -4,7 +4,10 @@ using ActorQuorum.Metrics;
 
 namespace ActorQuorum.Server.Metrics;
 
-/// <summary>Writes metrics in Prometheus's text format, version 0.0.4.</summary>
+/// <summary>
+/// Writes metrics in Prometheus's text format, version 0.0.4. OpenTelemetry's exporter has only preview versions, and a released package
+/// cannot depend on one.
+/// </summary>
 internal static class PrometheusText
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";

@@ -38,11 +38,11 @@ internal sealed class RecordedSlice
     public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
 
     /// <summary>Adds an event, unless the slice is full.</summary>
-    public void Add(byte[] json)
+    public void Add(object happening)
     {
         if (IsFull) return;
         if (_events.WrittenCount > 0) _events.Write(","u8);
-        _events.Write(json);
+        _events.Write(ToJson(happening));
     }
 
     /// <summary>Writes the slice as a JSON object.</summary>

@@ -14,7 +14,7 @@ internal sealed class RunRecorder
     private const int MostMarks = 5000;
     private readonly SimulatedCluster _cluster;
     private readonly CancellationToken _cancellationToken;
-    private readonly RecordedSlices _slices;
+    private readonly RecordingBuffer _slices;
     private readonly List<object> _marks = [];
     private readonly Dictionary<MemberId, string> _names = [];
     private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _known = [];
@@ -165,7 +165,7 @@ internal sealed class RunRecorder
         });
     }
 
-    private void Add(object happening) => _slices.At(_cluster.Now)?.Add(RecordedSlice.ToJson(happening));
+    private void Add(object happening) => _slices.At(_cluster.Now)?.Add(happening);
 
     private void Mark(string what, string? node)
     {

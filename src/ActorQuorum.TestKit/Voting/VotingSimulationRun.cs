@@ -24,10 +24,10 @@ internal sealed record VotingSimulationOptions
 /// <param name="Seed">Its seed.</param>
 /// <param name="TraceHash">A hash of all events.</param>
 /// <param name="Virtual">The duration in virtual time.</param>
-/// <param name="Peace">The time from the end of the faults until all nodes agreed.</param>
+/// <param name="SettleTime">The time from the end of the faults until all nodes agreed.</param>
 /// <param name="Steps">The number of turns and events.</param>
 /// <param name="Reached">Counts of what happened.</param>
-internal sealed record VotingSimulationReport(ulong Seed, ulong TraceHash, TimeSpan Virtual, TimeSpan Peace, long Steps, VotingCoverage Reached);
+internal sealed record VotingSimulationReport(ulong Seed, ulong TraceHash, TimeSpan Virtual, TimeSpan SettleTime, long Steps, VotingCoverage Reached);
 
 /// <summary>
 /// A run of the constant election. First there are faults, and all invariants are checked at every step (safety). Then the faults end, and
@@ -76,9 +76,9 @@ internal sealed class VotingSimulationRun
         var nemesis = new VotingNemesis(Cluster, _options.Seed, _options.Faults, Configure);
         Cluster.Simulation.RunFor(_options.Duration);
         nemesis.Stop();
-        var peace = Settle(nemesis);
+        var settleTime = Settle(nemesis);
         Cluster.Reached.Messages = Cluster.Network.SentBy.Values.Sum();
-        return new(_options.Seed, Cluster.Simulation.Trace.Hash, Cluster.Now, peace, Cluster.Simulation.Steps, Cluster.Reached);
+        return new(_options.Seed, Cluster.Simulation.Trace.Hash, Cluster.Now, settleTime, Cluster.Simulation.Steps, Cluster.Reached);
     }
 
     private TimeSpan Settle(VotingNemesis nemesis)
@@ -90,7 +90,7 @@ internal sealed class VotingSimulationRun
             if (Cluster.Simulation.RunUntil(IsAtRest, s_sweep)) return Cluster.Now - from;
         }
 
-        throw new GuaranteeViolationException("Liveness", $"not within {SettleSeconds} virtual seconds of peace: one master for all\n{Cluster.Describe()}");
+        throw new GuaranteeViolationException("Liveness", $"no agreement on one master within {SettleSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
     }
 
     private long _lookedAt;

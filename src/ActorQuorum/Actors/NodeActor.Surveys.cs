@@ -11,7 +11,7 @@ namespace ActorQuorum.Actors;
 internal sealed partial class NodeActor
 {
     /// <summary>A page asks once a second, and waits for no more than one answer.</summary>
-    private const int MostSurveys = 16;
+    private const int MaxSurveys = 16;
 
     private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromMilliseconds(300);
 
@@ -36,7 +36,7 @@ internal sealed partial class NodeActor
 
             // Each member contacts the absent ones by itself.
             var isConnected = peers.GetConnectionStatus(member.Id).IsConnected;
-            var isAsked = isConnected && _surveys.Count < MostSurveys && peers.Send(member.Id, new SummaryRequest(survey.Number));
+            var isAsked = isConnected && _surveys.Count < MaxSurveys && peers.Send(member.Id, new SummaryRequest(survey.Number));
             survey.Add(new(member, isConnected, Summary: null), isAsked);
         }
 
@@ -45,7 +45,7 @@ internal sealed partial class NodeActor
 
     private void OnSummaryReply(MemberId from, SummaryReply reply)
     {
-        _surveys.Find(survey => survey.Number == reply.Number)?.Told(from, reply.Summary);
+        _surveys.Find(survey => survey.Number == reply.Number)?.AddAnswer(from, reply.Summary);
         EndSurveys();
     }
 
@@ -75,7 +75,7 @@ internal sealed partial class NodeActor
             Requests = tally.Requests,
             WriteDurations = tally.ProposalSeconds.Counts,
             FlushDurations = tally.FsyncSeconds.Counts,
-            Elections = _elections.Tell(context.Now),
+            Elections = _elections.RecordsAt(context.Now),
         };
     }
 }

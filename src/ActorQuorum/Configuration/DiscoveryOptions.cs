@@ -1,15 +1,5 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>The protocol that elects a leader (docs/guides/elect-a-master.md).</summary>
-public enum ElectionProtocol
-{
-    /// <summary>Raft, with known members and a replicated log.</summary>
-    Raft,
-
-    /// <summary>The constant election. Members find each other and agree only on a master.</summary>
-    Constant,
-}
-
 /// <summary>The addresses of a node in a constant election, and how the nodes find each other (<c>discovery</c>).</summary>
 public sealed record DiscoveryOptions
 {

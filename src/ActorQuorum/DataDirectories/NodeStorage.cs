@@ -96,7 +96,7 @@ internal sealed class NodeStorage : IDisposable
             notes.AddRange(recovered.Notes);
             var snapshot = snapshots.Restore(machine, notes);
             var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
-            var durable = LogSnapshotReconciler.Join(group, snapshot, snapshots, log, notes);
+            var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             log.TakeTrim()?.Invoke();
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)

@@ -96,51 +96,51 @@ internal sealed class GroupLogState
 
     /// <summary>Removes the entries up to a position, because a snapshot has replaced them.</summary>
     /// <returns>An error text, or null.</returns>
-    public string? Compact(LogPosition place)
+    public string? Compact(LogPosition position)
     {
-        if (place.Index < Base.Index || place.Index > LastIndex)
-            return $"a base at entry {place.Index}, but the log has the entries {Base.Index + 1} to {LastIndex}";
-        if (TermAt(place.Index) != place.Term && !MayBe(place))
-            return $"a base of term {place.Term} at entry {place.Index}, which has term {TermAt(place.Index)}";
-        int gone = _terms.FindLastIndex(start => start.Index <= place.Index + 1);
+        if (position.Index < Base.Index || position.Index > LastIndex)
+            return $"a base at entry {position.Index}, but the log has the entries {Base.Index + 1} to {LastIndex}";
+        if (TermAt(position.Index) != position.Term && !MayBe(position))
+            return $"a base of term {position.Term} at entry {position.Index}, which has term {TermAt(position.Index)}";
+        int gone = _terms.FindLastIndex(start => start.Index <= position.Index + 1);
         if (gone > 0)
             _terms.RemoveRange(0, gone);
-        if (place.Index == LastIndex)
+        if (position.Index == LastIndex)
             _terms.Clear();
-        (Base, _isUnseen) = (place, false);
+        (Base, _isUnseen) = (position, false);
         return null;
     }
 
     /// <summary>Removes the whole log. It continues after a snapshot.</summary>
     /// <returns>An error text, or null.</returns>
-    public string? Reset(LogPosition place)
+    public string? Reset(LogPosition position)
     {
-        if (place.Index < Base.Index)
-            return $"the log should continue after entry {place.Index}, but a snapshot has replaced the entries up to {Base.Index}";
-        if (place.Term > StateTerm)
-            return $"the log should continue after entry {place.Index} of term {place.Term}, but the node's term is {StateTerm}";
-        Begin(place);
+        if (position.Index < Base.Index)
+            return $"the log should continue after entry {position.Index}, but a snapshot has replaced the entries up to {Base.Index}";
+        if (position.Term > StateTerm)
+            return $"the log should continue after entry {position.Index} of term {position.Term}, but the node's term is {StateTerm}";
+        Begin(position);
         return null;
     }
 
-    /// <summary>Starts an empty log after <paramref name="place"/>.</summary>
-    public void Begin(LogPosition place)
+    /// <summary>Starts an empty log after <paramref name="position"/>.</summary>
+    public void Begin(LogPosition position)
     {
         _terms.Clear();
-        (Base, LastIndex, _isUnseen) = (place, place.Index, false);
+        (Base, LastIndex, _isUnseen) = (position, position.Index, false);
     }
 
     /// <summary>Starts the log at the position recorded in a segment, because the earlier segments were deleted.</summary>
-    public void BeginUnseen(LogPosition place)
+    public void BeginUnseen(LogPosition position)
     {
-        Begin(place);
+        Begin(position);
         _isUnseen = true;
     }
 
     /// <summary>
     /// Whether the log can end at this position. If its last entry was in a deleted segment, the term is unknown and not compared.
     /// </summary>
-    public bool CanEndAt(LogPosition place) => Last == place || (LastIndex == place.Index && MayBe(place));
+    public bool CanEndAt(LogPosition position) => Last == position || (LastIndex == position.Index && MayBe(position));
 
-    private bool MayBe(LogPosition place) => _isUnseen && Base.Term == 0 && place.Index == Base.Index;
+    private bool MayBe(LogPosition position) => _isUnseen && Base.Term == 0 && position.Index == Base.Index;
 }

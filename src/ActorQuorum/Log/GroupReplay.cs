@@ -22,8 +22,8 @@ internal sealed class GroupReplay(bool mayBegin)
     {
         RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Take(state) : "a state record is malformed",
         RecordKind.Entry => RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
-        RecordKind.Snapshot => RecordPayload.TryReadPlace(record.Payload) is var (meaning, place)
-            ? Apply(meaning, place)
+        RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
+            ? Apply(kind, position)
             : "a snapshot record is malformed",
         _ => RecordPayload.TryReadTruncation(record.Payload) is { } from ? Truncate(from) : "a truncation record is malformed",
     };
@@ -45,37 +45,37 @@ internal sealed class GroupReplay(bool mayBegin)
         return null;
     }
 
-    private string? Apply(PositionKind meaning, LogPosition place)
+    private string? Apply(PositionKind kind, LogPosition position)
     {
-        switch (meaning)
+        switch (kind)
         {
             case PositionKind.SegmentBegins:
-                return Begin(place);
+                return Begin(position);
             case PositionKind.Compacted:
-                return Compact(place);
+                return Compact(position);
             default:
                 _entries.Clear();
-                return Tail.Reset(place);
+                return Tail.Reset(position);
         }
     }
 
-    private string? Begin(LogPosition place)
+    private string? Begin(LogPosition position)
     {
         if (_mayBegin)
-            Tail.BeginUnseen(place);
+            Tail.BeginUnseen(position);
         _mayBegin = false;
-        return Tail.CanEndAt(place)
+        return Tail.CanEndAt(position)
             ? null
-            : $"according to the segment, the log ended at entry {place.Index} of term {place.Term}, but it ended at {Tail.LastIndex} of term {Tail.LastTerm}";
+            : $"according to the segment, the log ended at entry {position.Index} of term {position.Term}, but it ended at {Tail.LastIndex} of term {Tail.LastTerm}";
     }
 
-    private string? Compact(LogPosition place)
+    private string? Compact(LogPosition position)
     {
         // The first segment can start after an older snapshot. That snapshot's record has no effect.
-        if (place.Index < Tail.Base.Index)
+        if (position.Index < Tail.Base.Index)
             return null;
-        int gone = (int)(place.Index - Tail.Base.Index);
-        if (Tail.Compact(place) is { } wrong)
+        int gone = (int)(position.Index - Tail.Base.Index);
+        if (Tail.Compact(position) is { } wrong)
             return wrong;
         _entries.RemoveRange(0, gone);
         return null;

@@ -15,7 +15,7 @@ internal static class LogSnapshotReconciler
     /// <param name="log">The log on disk. If the node died before it reset the log, this method resets it.</param>
     /// <param name="notes">Receives messages for the operator.</param>
     /// <exception cref="StorageDamagedException">Some entries are missing in both the snapshot and the log.</exception>
-    public static DurableState Join(
+    public static DurableState Reconcile(
         RecoveredGroup group, SnapshotFile? snapshot, SnapshotFiles snapshots, ILogStore log, ICollection<string> notes)
     {
         SnapshotMetadata metadata = snapshot?.Head.Metadata ?? SnapshotMetadata.None;

@@ -67,13 +67,13 @@ internal sealed class RecordBuffer
         Seal(sizeof(long));
     }
 
-    public void Add(int group, PositionKind meaning, LogPosition place)
+    public void Add(int group, PositionKind kind, LogPosition position)
     {
-        Span<byte> payload = Begin(RecordKind.Snapshot, group, RecordPayload.PlaceBytes);
-        payload[0] = (byte)meaning;
-        BinaryPrimitives.WriteInt64LittleEndian(payload[1..], place.Index);
-        BinaryPrimitives.WriteInt64LittleEndian(payload[9..], place.Term);
-        Seal(RecordPayload.PlaceBytes);
+        Span<byte> payload = Begin(RecordKind.Snapshot, group, RecordPayload.PositionBytes);
+        payload[0] = (byte)kind;
+        BinaryPrimitives.WriteInt64LittleEndian(payload[1..], position.Index);
+        BinaryPrimitives.WriteInt64LittleEndian(payload[9..], position.Term);
+        Seal(RecordPayload.PositionBytes);
     }
 
     private Span<byte> Begin(RecordKind kind, int group, int payloadBytes)

@@ -16,8 +16,8 @@ internal static class RecordPayload
     /// <summary>The size of a founding member's id and incarnation.</summary>
     public const int MemberBytes = 16;
 
-    /// <summary>The size of a position's meaning, index and term.</summary>
-    public const int PlaceBytes = 17;
+    /// <summary>The size of a position's kind, index and term.</summary>
+    public const int PositionBytes = 17;
 
     /// <summary>Decodes an entry. The result does not refer to the payload's memory. Returns null if the payload is malformed.</summary>
     public static Entry? TryReadEntry(ReadOnlySpan<byte> payload) => payload.Length < EntryHeadBytes
@@ -58,14 +58,14 @@ internal static class RecordPayload
 
     /// <summary>Whether the record contains the position of a group's log at the start of its segment.</summary>
     public static bool IsBeginning(Record record) =>
-        record.Kind == RecordKind.Snapshot && TryReadPlace(record.Payload) is (PositionKind.SegmentBegins, _);
+        record.Kind == RecordKind.Snapshot && TryReadPosition(record.Payload) is (PositionKind.SegmentBegins, _);
 
     /// <summary>Decodes a position in the log. Returns null if the payload is malformed.</summary>
-    public static (PositionKind Meaning, LogPosition Place)? TryReadPlace(ReadOnlySpan<byte> payload)
+    public static (PositionKind Kind, LogPosition Position)? TryReadPosition(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length != PlaceBytes || payload[0] > (byte)PositionKind.Reset)
+        if (payload.Length != PositionBytes || payload[0] > (byte)PositionKind.Reset)
             return null;
-        var place = new LogPosition(BinaryPrimitives.ReadInt64LittleEndian(payload[1..]), BinaryPrimitives.ReadInt64LittleEndian(payload[9..]));
-        return place.Index < 0 || place.Term < 0 ? null : ((PositionKind)payload[0], place);
+        var position = new LogPosition(BinaryPrimitives.ReadInt64LittleEndian(payload[1..]), BinaryPrimitives.ReadInt64LittleEndian(payload[9..]));
+        return position.Index < 0 || position.Term < 0 ? null : ((PositionKind)payload[0], position);
     }
 }

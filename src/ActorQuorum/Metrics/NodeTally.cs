@@ -6,7 +6,7 @@ namespace ActorQuorum.Metrics;
 
 /// <summary>
 /// The counters of a node. Only the owning actor writes a counter, so counting needs no lock. Readers can see a slightly old value.
-/// Histograms are recorded only while somebody collects them.
+/// A <see cref="DurationTally"/> always counts. Other histograms record only while metrics are collected.
 /// </summary>
 internal sealed class NodeTally
 {

@@ -11,9 +11,6 @@ namespace ActorQuorum.Remoting;
 /// </summary>
 internal static class PeerContact
 {
-    /// <summary>The maximum size of a name in UTF-8.</summary>
-    public const int NameLimitBytes = 3 * VotingOptions.NameLength;
-
     /// <summary>The maximum size of an address, as in DNS.</summary>
     public const int HostLimitBytes = 255;
 

@@ -166,16 +166,16 @@ internal sealed partial class NodeInstance
 
         // Callers of a failed node learn about it now, because the rest may wait for a disk that hangs.
         if (IsOver) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
-        else await Told(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
+        else await RunToEndAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
         _environment.Disconnect();
-        if (!IsOver) await Told(Actors.StopStorage).ConfigureAwait(false);
+        if (!IsOver) await RunToEndAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
         _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         _storage.Log.Dispose();
         _storage.Dispose();
     }
 
-    private async Task Told(Action<Action> begin)
+    private async Task RunToEndAsync(Action<Action> begin)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         begin(() => ended.TrySetResult());

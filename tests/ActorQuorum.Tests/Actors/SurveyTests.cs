@@ -71,7 +71,7 @@ public sealed class ElectionHistoryTests
     {
         Change(Role.Candidate, 5, MemberId.None, RoleCause.PreVotesWon, s_other, s_second);
         Change(Role.Leader, 5, s_self, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero);
-        _history.Tell(s_second).ShouldBe([new(5, s_self, s_second, ElectionCause.LeaderSilent, s_other, s_second)]);
+        _history.RecordsAt(s_second).ShouldBe([new(5, s_self, s_second, ElectionCause.LeaderSilent, s_other, s_second)]);
     }
 
     [Fact]
@@ -79,14 +79,14 @@ public sealed class ElectionHistoryTests
     {
         Change(Role.Candidate, 5, MemberId.None, RoleCause.PreVotesWon, MemberId.None, TimeSpan.Zero);
         Change(Role.Follower, 5, s_other, RoleCause.LeaderHeard, s_other, TimeSpan.Zero);
-        _history.Tell(TimeSpan.Zero).ShouldBe([new(5, s_other, TimeSpan.Zero, ElectionCause.Unknown, MemberId.None, TimeSpan.Zero)]);
+        _history.RecordsAt(TimeSpan.Zero).ShouldBe([new(5, s_other, TimeSpan.Zero, ElectionCause.Unknown, MemberId.None, TimeSpan.Zero)]);
     }
 
     [Fact]
     public void Only_the_latest_elections_are_kept()
     {
         for (var term = 1; term <= 100; term++) Change(Role.Follower, term, s_other, RoleCause.LeaderHeard, s_other, TimeSpan.Zero);
-        _history.Tell(TimeSpan.Zero).Select(election => election.Term).ShouldBe(Enumerable.Range(0, ElectionHistory.Limit).Select(i => 100L - i));
+        _history.RecordsAt(TimeSpan.Zero).Select(election => election.Term).ShouldBe(Enumerable.Range(0, ElectionHistory.Limit).Select(i => 100L - i));
     }
 
     private void Change(Role to, long term, MemberId leader, RoleCause cause, MemberId other, TimeSpan silence) =>

@@ -17,13 +17,13 @@ internal static class SimulateCommand
     {
         var seed = new Option<ulong?>("--seed") { Description = "Run only this seed.", HelpName = "N" };
         var seeds = new Option<string?>("--seeds") { Description = "The range of seeds to run [default: 1..100].", HelpName = "A..B" };
-        var nodes = new Option<int>("--nodes") { Description = "The number of nodes: 1 to 15, or 1 to 100 for the constant election.", HelpName = "N", DefaultValueFactory = _ => 5 };
+        var nodes = new Option<int>("--nodes") { Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the constant election.", HelpName = "N", DefaultValueFactory = _ => RunSettings.Default.Nodes };
         var duration = new DurationOption(
-            "--duration", "The duration of faults, in virtual time", TimeSpan.FromSeconds(30), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
+            "--duration", "The duration of faults, in virtual time", RunSettings.Default.Duration, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
         var faults = new Option<string>("--faults")
         {
             Description = $"A list of faults, separated by commas: {FaultNames.All}; or all (with membership changes in even seeds), or none.", HelpName = "NAMES",
-            DefaultValueFactory = _ => "all",
+            DefaultValueFactory = _ => RunSettings.Default.Faults,
         };
         var protocol = new Option<string>("--protocol")
         {
@@ -58,7 +58,7 @@ internal static class SimulateCommand
                 return RunVotingAsync(voting, range, parsed.GetValue(trace), cancellationToken);
             }
 
-            var settings = new RunSettings(NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, 15), duration.Of(parsed), parsed.GetValue(faults)!);
+            var settings = new RunSettings(NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes), duration.Of(parsed), parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, range, parsed.GetValue(trace), cancellationToken);
             if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "give --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
@@ -78,8 +78,7 @@ internal static class SimulateCommand
 
     private static async Task<int> RunAsync(RunSettings settings, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
-        if (trace is not null && range.Count > 1) throw new CommandFailedException(ExitCode.Usage, "--trace needs a single --seed.");
-        using var file = trace is null ? null : OpenTrace(trace);
+        using var file = OpenTrace(trace, range);
         if (await FindFailureAsync(settings, file, range, cancellationToken) is not { } failed) return ExitCode.Ok;
         Explain(failed, settings);
         return ExitCode.Failed;
@@ -103,13 +102,14 @@ internal static class SimulateCommand
 
     private static async Task<int> RunVotingAsync(VotingSimulationOptions template, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
-        if (trace is not null && range.Count > 1) throw new CommandFailedException(ExitCode.Usage, "--trace needs a single --seed.");
-        using var file = trace is null ? null : OpenTrace(trace);
+        using var file = OpenTrace(trace, range);
         return await new VotingBatch(template with { Trace = file }, range).RunAsync(cancellationToken);
     }
 
-    private static StreamWriter OpenTrace(string path)
+    private static StreamWriter? OpenTrace(string? path, SeedRange range)
     {
+        if (path is null) return null;
+        if (range.Count > 1) throw new CommandFailedException(ExitCode.Usage, "--trace needs a single --seed.");
         try
         {
             return new(path) { NewLine = "\n" };

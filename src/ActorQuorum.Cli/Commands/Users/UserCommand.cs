@@ -35,7 +35,7 @@ internal static class UserCommand
     private static DocumentedCommand BuildAdd()
     {
         var user = NewPassword();
-        var noPassword = new Option<bool>("--no-password") { Description = "Create a user that cannot log in." };
+        var noPassword = new Option<bool>("--no-password") { Description = "Create a user without a password. It needs a certificate to log in." };
         return AuthCommand.Changing(
             new(
                 "add",

@@ -18,10 +18,10 @@ internal static class ClusterOfOne
     /// <param name="contact">The member's name and addresses.</param>
     public static DurableState Of(DurableState held, Voter self, MemberContact contact)
     {
-        var mark = held.Snapshot;
+        var snapshot = held.Snapshot;
         Invariant.Check(
-            mark.Index >= held.Base.Index && mark.Index <= held.LastIndex,
-            $"a snapshot up to {mark.Index} of a log from {held.Base.Index + 1} to {held.LastIndex}");
+            snapshot.Index >= held.Base.Index && snapshot.Index <= held.LastIndex,
+            $"a snapshot up to {snapshot.Index} of a log from {held.Base.Index + 1} to {held.LastIndex}");
 
         var term = Math.Max(held.State.Term, held.LastTerm) + 1;
         var index = held.LastIndex + 1;
@@ -37,7 +37,7 @@ internal static class ClusterOfOne
             [.. held.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())])
         {
             Base = held.Base,
-            Snapshot = mark.Index == 0 ? mark : mark with { Membership = membership, Founding = membership.Voters },
+            Snapshot = snapshot.Index == 0 ? snapshot : snapshot with { Membership = membership, Founding = membership.Voters },
         };
     }
 }

@@ -29,7 +29,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Add(Membership now, ImmutableArray<Newcomer> newcomers, TimeSpan timeout, long index)
     {
-        if (newcomers.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "nobody is named");
+        if (newcomers.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
         if (now.Members.Length + newcomers.Length > Membership.MaxMembers)
             return Refuse(MembershipRefusal.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
         var added = new List<ClusterMember>();
@@ -58,7 +58,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
             if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{NameOf(member)} votes already");
         }
 
-        return ids.IsEmpty ? Refuse(MembershipRefusal.NoSuchMember, "nobody is named") : Go(Joint(now, member => member.IsVoter || ids.Contains(member.Id)));
+        return ids.IsEmpty ? Refuse(MembershipRefusal.NoSuchMember, "the request contains no members") : Go(Joint(now, member => member.IsVoter || ids.Contains(member.Id)));
     }
 
     private static MembershipPlan Detach(Membership now, ImmutableArray<MemberId> ids)
@@ -66,7 +66,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
             if (now.Find(id) is null)
                 return NoSuchMember(id);
-        if (ids.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "nobody is named");
+        if (ids.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
         if (now.Voters.All(voter => ids.Contains(voter.Id))) return Refuse(MembershipRefusal.LastVoter, "no voter would remain");
         var withoutLearners = now.Select(member => member.IsLearner && ids.Contains(member.Id) ? null : member);
         var areLearners = withoutLearners.Members.All(member => !ids.Contains(member.Id));

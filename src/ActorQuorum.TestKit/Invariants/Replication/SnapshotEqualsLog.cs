@@ -20,7 +20,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private readonly long _inherited = committed.Entries.Count;
 
     private KeyValueStore _model = new();
-    private SnapshotMetadata _mark = SnapshotMetadata.None;
+    private SnapshotMetadata _metadata = SnapshotMetadata.None;
 
     public void Look(SimulatedNode node)
     {
@@ -65,8 +65,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Of((KeyValueView)restored.View));
         Require(digest == expected.Digest, $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
         if (metadata.Index <= _inherited) return;
-        var said = Convert.ToHexString(metadata.Encode());
-        Require(said == expected.Mark, $"{node.Name} has a snapshot up to entry {metadata.Index} with the metadata {said}, but the log gives {expected.Mark}");
+        var actual = Convert.ToHexString(metadata.Encode());
+        Require(actual == expected.Metadata, $"{node.Name} has a snapshot up to entry {metadata.Index} with the metadata {actual}, but the log gives {expected.Metadata}");
     }
 
     /// <summary>
@@ -80,23 +80,23 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         if (isNews) Restart();
     }
 
-    private void Restart() => (_model, _mark) = (new(processors: new(_processors)), SnapshotMetadata.None);
+    private void Restart() => (_model, _metadata) = (new(processors: new(_processors)), SnapshotMetadata.None);
 
     private Expected ExpectedAt(long index)
     {
         if (_expected.TryGetValue(index, out var known)) return known;
 
         // Snapshots are taken at similar positions, so going back is rare.
-        if (index < _mark.Index) Restart();
-        while (_mark.Index < index)
+        if (index < _metadata.Index) Restart();
+        while (_metadata.Index < index)
         {
-            var (entry, _) = committed.Entries[(int)_mark.Index];
+            var (entry, _) = committed.Entries[(int)_metadata.Index];
             if (entry.Kind == EntryKind.Command) _model.Apply(entry.Index, entry.Payload);
-            _mark = _mark.After([entry]);
+            _metadata = _metadata.After([entry]);
         }
 
-        return _expected[index] = new(ContentDigest.Of((KeyValueView)_model.View), Convert.ToHexString(_mark.Encode()));
+        return _expected[index] = new(ContentDigest.Of((KeyValueView)_model.View), Convert.ToHexString(_metadata.Encode()));
     }
 
-    private readonly record struct Expected(string Digest, string Mark);
+    private readonly record struct Expected(string Digest, string Metadata);
 }

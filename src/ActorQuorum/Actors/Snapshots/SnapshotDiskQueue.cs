@@ -13,9 +13,6 @@ internal sealed class SnapshotDiskQueue(IDiskThread disk, NodeContext context)
     private readonly Queue<(Action Write, Action Flush, Action Then)> _waiting = new();
     private Action? _then;
 
-    /// <summary>The number of waiting and running jobs.</summary>
-    public int Jobs => _waiting.Count + (_then is null ? 0 : 1);
-
     /// <summary>Writes, then flushes, then calls <paramref name="then"/> in the actor.</summary>
     public void Run(Action write, Action flush, Action then)
     {

@@ -28,12 +28,12 @@ internal sealed class ElectionHistory(MemberId self)
         if (known?.Term == change.Term && leader == self) _elections[^1] = (known with { Leader = self }, now);
         else if (known?.Term != change.Term) Append(Heard(change.Term, leader), now);
 
-        // This node was a candidate too, and another one has won. The cause of its candidacy is known only to that one.
+        // This node was a candidate too, but another node won. Only the winner knows why it became a candidate.
         else if (known.Leader.IsNone) _elections[^1] = (Heard(change.Term, leader), now);
     }
 
     /// <summary>Returns the elections, the newest first.</summary>
-    public ImmutableArray<ElectionRecord> Tell(TimeSpan now) => [.. _elections.AsEnumerable().Reverse().Select(election => election.Record with { Age = now - election.At })];
+    public ImmutableArray<ElectionRecord> RecordsAt(TimeSpan now) => [.. _elections.AsEnumerable().Reverse().Select(election => election.Record with { Age = now - election.At })];
 
     private static ElectionRecord Heard(long term, MemberId leader) => new(term, leader, default, ElectionCause.Unknown, MemberId.None, default);
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Actors.Surveys;
 
-/// <summary>The state of a node, as it tells it to the others. Times are durations, because the clocks of two machines differ.</summary>
+/// <summary>The state that a node reports to other members. Times are durations, because the clocks of two machines differ.</summary>
 internal sealed record NodeSummary
 {
     /// <summary>The longest version, in characters.</summary>

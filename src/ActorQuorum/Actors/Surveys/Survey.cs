@@ -35,8 +35,8 @@ internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArr
         if (isAsked) _awaited.Add(member.Member.Id);
     }
 
-    /// <summary>Notes an answer.</summary>
-    public void Told(MemberId from, NodeSummary summary)
+    /// <summary>Adds a member's answer.</summary>
+    public void AddAnswer(MemberId from, NodeSummary summary)
     {
         if (!_awaited.Remove(from)) return;
         var at = _members.FindIndex(member => member.Member.Id == from);

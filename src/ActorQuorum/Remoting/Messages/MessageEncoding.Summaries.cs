@@ -5,7 +5,7 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <content>The states that members tell each other.</content>
+/// <content>Encodes the states that members report to each other.</content>
 internal static partial class MessageEncoding
 {
     /// <summary>The longest time on the wire. Longer ones are reduced to it.</summary>
@@ -49,8 +49,8 @@ internal static partial class MessageEncoding
 
     private static SummaryReply FromWire(Wire.SummaryReply m)
     {
-        if (m.Version.Length > NodeSummary.VersionLimit) throw new MalformedMessageException($"a version has {m.Version.Length} characters");
-        if (m.Elections.Count > ElectionHistory.Limit) throw new MalformedMessageException($"a member tells {m.Elections.Count} elections");
+        if (m.Version.Length > NodeSummary.VersionLimit) throw new MalformedMessageException($"a version has {m.Version.Length} characters, but the limit is {NodeSummary.VersionLimit}");
+        if (m.Elections.Count > ElectionHistory.Limit) throw new MalformedMessageException($"a summary has {m.Elections.Count} elections, but the limit is {ElectionHistory.Limit}");
         return new(Number(m.Number), new()
         {
             Version = m.Version,
@@ -76,11 +76,11 @@ internal static partial class MessageEncoding
 
     private static ImmutableArray<long> Durations(RepeatedField<ulong> counts) => counts.Count == DurationBuckets.Seconds.Length + 1
         ? [.. counts.Select(Number)]
-        : throw new MalformedMessageException($"a member counts durations in {counts.Count} buckets");
+        : throw new MalformedMessageException($"a summary has {counts.Count} duration buckets instead of {DurationBuckets.Seconds.Length + 1}");
 
     private static ulong Milliseconds(TimeSpan time) => (ulong)Math.Clamp(time.TotalMilliseconds, 0, s_timeLimit.TotalMilliseconds);
 
     private static TimeSpan Duration(ulong milliseconds) => milliseconds <= s_timeLimit.TotalMilliseconds
         ? TimeSpan.FromMilliseconds((long)milliseconds)
-        : throw new MalformedMessageException($"a time of {milliseconds} ms is over {s_timeLimit}");
+        : throw new MalformedMessageException($"a time of {milliseconds} ms exceeds {s_timeLimit}");
 }

@@ -223,7 +223,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             await stream.DisposeAsync().ConfigureAwait(false);
             received?.Dispose();
             if (_stopping.IsCancellationRequested) return;
-            var reason = refusal ?? (cause is OperationCanceledException ? "it did not say in time who it is" : cause.Message);
+            var reason = refusal ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
             var periods = refusal is null ? 1 : LogThrottle.ForeignPeriods;
             Warn(refusal is null ? cause.GetType().Name : "certificate", remote, $"Closed a connection from {caller}: {reason.TrimEnd('.')}.", periods);
         }

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Recording;
 /// </summary>
 /// <param name="window">The wanted part.</param>
 /// <param name="describe">Returns the current state of the cluster.</param>
-internal sealed class RecordedSlices(RecordingWindow window, Func<object> describe)
+internal sealed class RecordingBuffer(RecordingWindow window, Func<object> describe)
 {
     private const long MaxBytes = 32 << 20;
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
