@@ -1,4 +1,5 @@
-// An Akka.Cluster that survives partitions: dotnet run --project samples/AkkaCluster -- --actorquorum:node:name=n1, and so on for n2 and n3.
+// An Akka.Cluster that survives partitions. Run it once for each of n1, n2 and n3:
+// dotnet run --project samples/AkkaCluster -- --actorquorum:node:name=n1
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Configuration;
 using Akka.Actor;
@@ -35,7 +36,9 @@ builder.Services.AddAkka("shop", akka =>
 });
 await builder.Build().RunAsync();
 
-/// <summary>Runs on one node at a time. Send the token with every write to another system, and make that system refuse lower tokens.</summary>
+/// <summary>
+/// Runs on one node at a time. Send the token with every write to an external system, and have that system reject older tokens.
+/// </summary>
 internal sealed class Billing : ReceiveActor
 {
     public Billing(string name, long token) => Console.WriteLine($"billing runs on {name}, token {token}");
@@ -49,7 +52,8 @@ internal sealed class Members : ReceiveActor
     public Members(string name)
     {
         Cluster.Get(Context.System).Subscribe(
-            Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.MemberUp), typeof(ClusterEvent.MemberRemoved));
+            Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
+            typeof(ClusterEvent.MemberUp), typeof(ClusterEvent.MemberRemoved));
         Receive<ClusterEvent.IMemberEvent>(change =>
         {
             _ = change is ClusterEvent.MemberUp ? _members.Add(change.Member.Address) : _members.Remove(change.Member.Address);

@@ -1,6 +1,7 @@
-// A report that refuses writes of a holder whose lock was lost. Start a cluster (aq cluster), and then this program in two terminals:
+// A resource that rejects writes from a process that has lost its lock.
+// Start a cluster (aq cluster), then run this program in two terminals:
 // dotnet run --project samples/FencedLock -- 127.0.0.1:2391 127.0.0.1:2392 127.0.0.1:2393
-// Pause the first one with Ctrl-Z. When the second one writes, continue the first one with fg.
+// Suspend the first process with Ctrl-Z. Once the second process starts writing, resume the first with fg.
 using System.Globalization;
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
@@ -10,7 +11,7 @@ using var client = new QuorumClient(args);
 await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(2) });
 await using var held = await locks.AcquireAsync("report");
 
-// A check of held.IsHeld before the write would not help, because the process can be paused between the two.
+// Checking held.IsHeld first would not help, because the process can be paused between the check and the write.
 for (var line = 1; await TryWriteAsync(client.Store, held.FencingToken, $"line {line}"); line++)
 {
     if (line == 1) Console.WriteLine($"writing with token {held.FencingToken}");
@@ -19,7 +20,7 @@ for (var line = 1; await TryWriteAsync(client.Store, held.FencingToken, $"line {
 
 Console.WriteLine($"token {held.FencingToken} was refused: there is a newer holder");
 
-// The protected resource: it remembers the highest token.
+// The protected resource stores the highest token it has seen and rejects lower tokens.
 static async Task<bool> TryWriteAsync(QuorumStore store, long token, string text)
 {
     while (true)

@@ -1,4 +1,5 @@
-// A worker that runs on the leader only: dotnet run --project samples/LeaderOnlyWorker -- --actorquorum:node:name=n1, and so on for n2 and n3.
+// A worker that runs only on the leader. Run this program once for each of n1, n2 and n3:
+// dotnet run --project samples/LeaderOnlyWorker -- --actorquorum:node:name=n1
 using ActorQuorum;
 using ActorQuorum.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
-// A counter that every member holds: dotnet run --project samples/ReplicatedCounter -- config/cluster.conf n1, and so on for n2 and n3.
+// A counter that is replicated to every member. Run this program once for each of n1, n2 and n3:
+// dotnet run --project samples/ReplicatedCounter -- config/cluster.conf n1
 using System.Globalization;
 using ActorQuorum;
 using ActorQuorum.Configuration;
@@ -9,7 +10,7 @@ await using var node = await QuorumNode.StartAsync(
     quorum => quorum.AddProcessor("add", (store, payload) =>
     {
         if (!long.TryParse(payload.ToString(), CultureInfo.InvariantCulture, out var number))
-            throw new ProcessorException($"'{payload}' is no number");
+            throw new ProcessorException($"'{payload}' is not a number");
         var sum = long.Parse(store.Get("sum")?.ToString() ?? "0", CultureInfo.InvariantCulture) + number;
         store.Put("sum", sum.ToString(CultureInfo.InvariantCulture));
         return sum.ToString(CultureInfo.InvariantCulture);

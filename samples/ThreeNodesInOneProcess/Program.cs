@@ -1,4 +1,4 @@
-// Three nodes in one process. The leader stops, and the two others continue.
+// Three nodes in one process. The leader stops, and the other two continue.
 using ActorQuorum;
 
 await using var cluster = await LocalCluster.StartAsync(3);
@@ -9,4 +9,5 @@ foreach (var node in cluster.Nodes)
 
 await leader.StopAsync();
 var next = await cluster.LeaderAsync();
-Console.WriteLine($"{leader.Status.Self.Name} has stopped, {next.Status.Self.Name} leads, the greeting is {(await next.Store.GetAsync("greeting"))?.Value}");
+var greeting = await next.Store.GetAsync("greeting");
+Console.WriteLine($"{leader.Status.Self.Name} has stopped, {next.Status.Self.Name} is the leader, the greeting is {greeting?.Value}");
