@@ -4,7 +4,7 @@ using System.Text;
 namespace ActorQuorum.Core;
 
 /// <summary>
-/// Reads little-endian fields that may be incomplete or invalid. After the end it returns zeros, and <see cref="IsWhole"/> becomes false.
+/// Reads little-endian fields from untrusted data. Reading past the end returns zeros and sets <see cref="IsWhole"/> to false.
 /// </summary>
 internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
@@ -18,7 +18,6 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
     /// <summary>Whether all fields were valid and no bytes remain.</summary>
     public readonly bool IsDone => IsWhole && _rest.IsEmpty;
 
-    /// <summary>Marks the data as invalid.</summary>
     public void Spoil() => IsWhole = false;
 
     public byte Byte() => Take(1) is { IsEmpty: false } field ? field[0] : (byte)0;
@@ -36,7 +35,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return 0;
     }
 
-    /// <summary>Reads a time in milliseconds, at most one year.</summary>
+    /// <summary>Reads a duration in milliseconds. Values over one year are invalid.</summary>
     public TimeSpan Milliseconds()
     {
         var value = Natural();
@@ -45,7 +44,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return TimeSpan.Zero;
     }
 
-    /// <summary>Reads a string of at most <paramref name="sizeBytes"/>, which follows its length.</summary>
+    /// <summary>Reads a length-prefixed UTF-8 string of at most <paramref name="sizeBytes"/> bytes.</summary>
     public string Text(int sizeBytes)
     {
         var length = UInt16();
@@ -54,7 +53,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
         return "";
     }
 
-    /// <summary>Returns the next bytes, or none if there are too few.</summary>
+    /// <summary>Returns the next bytes, or an empty span if too few remain.</summary>
     public ReadOnlySpan<byte> Take(int length)
     {
         if (!IsWhole || _rest.Length < length)

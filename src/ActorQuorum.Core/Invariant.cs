@@ -4,7 +4,7 @@ namespace ActorQuorum.Core;
 internal sealed class InvariantViolationException : Exception
 {
     public InvariantViolationException(string message)
-        : base($"invariant broken: {message}. The node stops, so that the error does not spread. Keep its data directory, and report this error.")
+        : base($"invariant broken: {message}. The node is stopping to contain the error. Keep its data directory and report this error.")
     {
     }
 }
@@ -13,7 +13,8 @@ internal sealed class InvariantViolationException : Exception
 internal static class Invariant
 {
     /// <summary>Throws if <paramref name="holds"/> is false. The message is built only in that case.</summary>
-    public static void Check(bool holds, [System.Runtime.CompilerServices.InterpolatedStringHandlerArgument(nameof(holds))] ref Message message)
+    public static void Check(
+        bool holds, [System.Runtime.CompilerServices.InterpolatedStringHandlerArgument(nameof(holds))] ref Message message)
     {
         if (!holds) throw new InvariantViolationException(message.ToStringAndClear());
     }

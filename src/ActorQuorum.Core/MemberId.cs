@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace ActorQuorum;
 
-/// <summary>The id of a member, unique in its cluster. It is the same as etcd's member id. Zero means no member.</summary>
+/// <summary>The id of a member, unique in its cluster. It corresponds to etcd's member id. Zero means no member.</summary>
 /// <param name="Value">The id as a number.</param>
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {
@@ -19,23 +19,23 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
     /// <returns>The text.</returns>
     public override string ToString() => Value.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>Whether <paramref name="left"/> sorts before <paramref name="right"/>.</summary>
-    /// <param name="left">One id.</param>
-    /// <param name="right">Another id.</param>
+    /// <summary>Whether <paramref name="left"/> is less than <paramref name="right"/>.</summary>
+    /// <param name="left">The first id to compare.</param>
+    /// <param name="right">The second id to compare.</param>
     public static bool operator <(MemberId left, MemberId right) => left.Value < right.Value;
 
-    /// <summary>Whether <paramref name="left"/> sorts after <paramref name="right"/>.</summary>
-    /// <param name="left">One id.</param>
-    /// <param name="right">Another id.</param>
+    /// <summary>Whether <paramref name="left"/> is greater than <paramref name="right"/>.</summary>
+    /// <param name="left">The first id to compare.</param>
+    /// <param name="right">The second id to compare.</param>
     public static bool operator >(MemberId left, MemberId right) => left.Value > right.Value;
 
-    /// <summary>Whether <paramref name="left"/> sorts before or with <paramref name="right"/>.</summary>
-    /// <param name="left">One id.</param>
-    /// <param name="right">Another id.</param>
+    /// <summary>Whether <paramref name="left"/> is less than or equal to <paramref name="right"/>.</summary>
+    /// <param name="left">The first id to compare.</param>
+    /// <param name="right">The second id to compare.</param>
     public static bool operator <=(MemberId left, MemberId right) => left.Value <= right.Value;
 
-    /// <summary>Whether <paramref name="left"/> sorts after or with <paramref name="right"/>.</summary>
-    /// <param name="left">One id.</param>
-    /// <param name="right">Another id.</param>
+    /// <summary>Whether <paramref name="left"/> is greater than or equal to <paramref name="right"/>.</summary>
+    /// <param name="left">The first id to compare.</param>
+    /// <param name="right">The second id to compare.</param>
     public static bool operator >=(MemberId left, MemberId right) => left.Value >= right.Value;
 }

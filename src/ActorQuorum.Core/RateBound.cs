@@ -1,12 +1,11 @@
 namespace ActorQuorum.Core;
 
 /// <summary>
-/// Limits the number of bytes per second. An item that is larger than the allowed burst can pass at once, and the next ones wait longer.
+/// A token bucket that limits bytes per second. An item larger than the burst size still passes, but later items wait longer.
 /// </summary>
-/// <param name="bytesPerSecond">The limit.</param>
 internal sealed class RateBound(long bytesPerSecond)
 {
-    /// <summary>How much can pass at once after a pause, as the time in which it would accumulate.</summary>
+    /// <summary>The size of the bucket, expressed as the time that it takes to fill.</summary>
     private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(100);
 
     private readonly double _maxBytes = bytesPerSecond * Burst.TotalSeconds;

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Core;
 
 /// <summary>
-/// A random number generator with a seed, the only source of randomness in the core (Steele, Lea, Flood: "Fast splittable pseudorandom
-/// number generators").
+/// A seeded random number generator, and the only source of randomness in the core.
+/// See Steele, Lea, Flood: "Fast splittable pseudorandom number generators".
 /// </summary>
 internal sealed class SplitMix64(ulong seed)
 {
@@ -16,9 +16,9 @@ internal sealed class SplitMix64(ulong seed)
         return z ^ (z >> 31);
     }
 
-    /// <summary>Returns a number from zero to <paramref name="bound"/>, excluding <paramref name="bound"/>.</summary>
+    /// <summary>Returns a non-negative number less than <paramref name="bound"/>.</summary>
     public long Below(long bound) => bound <= 1 ? 0 : (long)(Next() % (ulong)bound);
 
-    /// <summary>Returns a time from <paramref name="least"/> to <paramref name="bound"/>, excluding <paramref name="bound"/>.</summary>
+    /// <summary>Returns a duration from <paramref name="least"/> (inclusive) to <paramref name="bound"/> (exclusive).</summary>
     public TimeSpan Between(TimeSpan least, TimeSpan bound) => least + TimeSpan.FromTicks(Below((bound - least).Ticks));
 }

@@ -2,7 +2,7 @@ using ActorQuorum.Roles;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>Closes the parts that are already running when a later part fails to start. It closes the latest one first.</summary>
+/// <summary>Tracks the components started so far, so that they can be disposed in reverse order if startup fails.</summary>
 internal sealed class StartedParts : IAsyncDisposable
 {
     private readonly Stack<object> _parts = new();

@@ -1,21 +1,21 @@
 namespace ActorQuorum.Voting;
 
-/// <summary>Why a node of the constant election has stopped by itself.</summary>
+/// <summary>The reason why a node left the constant election without being asked to.</summary>
 public enum VotingEnd
 {
-    /// <summary>The network has no majority, and the node is configured to stop in this case.</summary>
+    /// <summary>The node is not part of a majority, and is configured to stop in that case.</summary>
     NoMajority,
 
-    /// <summary>Another live node has its name.</summary>
+    /// <summary>Another live node has the same name.</summary>
     NameTaken,
 }
 
-/// <summary>Thrown when a node of the constant election has stopped by itself. The message says why, and what to do.</summary>
+/// <summary>Thrown when a node leaves the constant election without being asked to.</summary>
 public sealed class VotingEndedException : Exception
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="end">The reason.</param>
-    /// <param name="message">The reason as text, and what to do.</param>
+    /// <param name="message">A message that explains what happened and what to do.</param>
     public VotingEndedException(VotingEnd end, string message)
         : base(message) => End = end;
 

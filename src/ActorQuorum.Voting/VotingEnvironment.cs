@@ -26,23 +26,20 @@ internal sealed class VotingEnvironment : IAsyncDisposable
         Actors = new(system, time, Lifetime, StartDisk) { DispatcherOf = NodeDispatchers.Of };
     }
 
-    /// <summary>Ends with the first failure.</summary>
+    /// <summary>Completes on shutdown or on the first failure.</summary>
     public NodeLifetime Lifetime { get; } = new();
 
     public ActorEnvironment Actors { get; }
 
-    /// <summary>Sends messages to the other nodes.</summary>
     public IPeers Peers => _peers;
 
-    /// <summary>Creates the actor system. Messages of other nodes are refused until <see cref="Open"/>.</summary>
-    /// <param name="options">The node's settings.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="listening">A socket that already listens at the node's port. The system closes it.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="loggers">Creates the node's loggers.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <summary>
+    /// Creates the actor system, which takes ownership of the listening socket. Messages from other nodes are rejected until
+    /// <see cref="Open"/> is called.
+    /// </summary>
     public static async Task<VotingEnvironment> StartAsync(
-        VotingNodeOptions options, VotingMember self, Socket listening, TimeProvider time, ILoggerFactory loggers, CancellationToken cancellationToken)
+        VotingNodeOptions options, VotingMember self, Socket listening, TimeProvider time, ILoggerFactory loggers,
+        CancellationToken cancellationToken)
     {
         // Akka blocks while it starts.
         var system = await Task.Run(() => NodeSystem.Create(new()
@@ -59,14 +56,14 @@ internal sealed class VotingEnvironment : IAsyncDisposable
         return new(system, peers, time, loggers.CreateLogger("ActorQuorum.Transport"));
     }
 
-    /// <summary>Accepts messages of other nodes from now on.</summary>
+    /// <summary>Starts accepting messages from other nodes.</summary>
     public void Open(VotingActors actors)
     {
         _peers.Start(actors.Election);
         _isOpen = true;
     }
 
-    /// <summary>Sends the queued messages to other nodes, and closes everything.</summary>
+    /// <summary>Flushes queued messages to the other nodes, then stops the actor system and the disk threads.</summary>
     public async ValueTask DisposeAsync()
     {
         Lifetime.End();

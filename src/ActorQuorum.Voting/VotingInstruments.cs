@@ -5,7 +5,7 @@ using ActorQuorum.Voting.Discovery;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>The metrics of a node of the constant election (docs/reference/metrics.md).</summary>
+/// <summary>The metrics of a voting node (docs/reference/metrics.md).</summary>
 internal sealed class VotingInstruments : IDisposable
 {
     private readonly Meter _meter;
@@ -13,15 +13,22 @@ internal sealed class VotingInstruments : IDisposable
     public VotingInstruments(object scope, VotingView view, DiscoveryTally tally)
     {
         _meter = NodeInstruments.MeterOf(NodeInstruments.MeterName, scope, view.Status.Name);
-        Gauge("actorquorum.voting.master", "{node}", "1 while this node is the master.", () => view.Status.Role == VotingRole.Master ? 1 : 0);
+        Gauge(
+            "actorquorum.voting.master", "{node}", "1 while this node is the master.",
+            () => view.Status.Role == VotingRole.Master ? 1 : 0);
         Gauge("actorquorum.voting.epoch", "{epoch}", "The epoch that this node accepted last.", () => view.Status.Epoch);
         Gauge("actorquorum.voting.connected", "{node}", "Other nodes that this node is connected with.", () => view.Status.Connected.Count);
-        Gauge("actorquorum.voting.lost", "{node}", "Nodes that disappeared without a goodbye and have not returned.", () => view.Status.Lost.Count);
+        Gauge(
+            "actorquorum.voting.lost", "{node}", "Nodes that disappeared without a goodbye and have not returned.",
+            () => view.Status.Lost.Count);
         Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role or its master.", () => view.Changes);
         Counter("actorquorum.discovery.announcements", "{datagram}", "Datagrams in which this node announced itself.", () => tally.Sent);
-        Counter("actorquorum.discovery.dropped", "{datagram}", "Announcements that were dropped because too many were waiting.", () => tally.Dropped);
+        Counter(
+            "actorquorum.discovery.dropped", "{datagram}", "Announcements that were dropped because too many were waiting.",
+            () => tally.Dropped);
         _meter.CreateObservableCounter(
-            "actorquorum.discovery.datagrams", () => DatagramsOf(tally), "{datagram}", "Datagrams received on the broadcast port, by result.");
+            "actorquorum.discovery.datagrams", () => DatagramsOf(tally), "{datagram}",
+            "Datagrams received on the broadcast port, by result.");
     }
 
     public void Dispose() => _meter.Dispose();
@@ -43,5 +50,6 @@ internal sealed class VotingInstruments : IDisposable
 
     private void Gauge(string name, string unit, string text, Func<long> value) => _meter.CreateObservableGauge(name, value, unit, text);
 
-    private void Counter(string name, string unit, string text, Func<long> value) => _meter.CreateObservableCounter(name, value, unit, text);
+    private void Counter(string name, string unit, string text, Func<long> value) =>
+        _meter.CreateObservableCounter(name, value, unit, text);
 }

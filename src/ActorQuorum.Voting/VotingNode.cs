@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>A node of the constant election, running in this process (docs/guides/elect-a-master.md).</summary>
+/// <summary>A node that runs in this process and takes part in the constant election (docs/guides/elect-a-master.md).</summary>
 public sealed class VotingNode : IAsyncDisposable
 {
     private readonly VotingEnvironment _environment;
@@ -28,8 +28,8 @@ public sealed class VotingNode : IAsyncDisposable
     private readonly Task _closed;
 
     private VotingNode(
-        VotingEnvironment environment, VotingActors actors, NodeDiscovery discovery, IEpochStore epochs, TaskCompletionSource<VotingStop?> ending,
-        RoleScripts roles, ILogger logger)
+        VotingEnvironment environment, VotingActors actors, NodeDiscovery discovery, IEpochStore epochs,
+        TaskCompletionSource<VotingStop?> ending, RoleScripts roles, ILogger logger)
     {
         _environment = environment;
         _actors = actors;
@@ -42,16 +42,16 @@ public sealed class VotingNode : IAsyncDisposable
         _closed = Task.Run(CloseAtEndAsync);
     }
 
-    /// <summary>The current state of the node, and of the others as it knows them.</summary>
+    /// <summary>The node's current state and its view of the other nodes.</summary>
     public VotingStatus Status => _actors.View.Status;
 
     /// <summary>
-    /// Completes when the node has stopped. Faults with a <see cref="VotingEndedException"/> if the node left the election by itself, and with the
-    /// cause if it failed.
+    /// Completes when the node has stopped. Faults with a <see cref="VotingEndedException"/> if the node had to leave the election,
+    /// or with the original exception if the node failed.
     /// </summary>
     public Task Completion => _completion.Task;
 
-    /// <summary>Completes when no role script runs or waits.</summary>
+    /// <summary>Completes when no role script is running or queued.</summary>
     internal Task ScriptsEnded => _roles.Idle;
 
     /// <summary>Starts a node. It listens, looks for other nodes and takes part in elections.</summary>
@@ -61,7 +61,8 @@ public sealed class VotingNode : IAsyncDisposable
     /// <returns>The running node.</returns>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     /// <exception cref="IOException">A port is in use, the data directory cannot be used, or a role script cannot be run.</exception>
-    public static async Task<VotingNode> StartAsync(VotingNodeOptions options, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
+    public static async Task<VotingNode> StartAsync(
+        VotingNodeOptions options, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         VotingStart.Check(options);
@@ -79,10 +80,10 @@ public sealed class VotingNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns each change of the node's role, of its master or of the epoch, in order. The first item is the state at the call, with
+    /// Returns every change to the node's role, master or epoch, in order. The first item is the current state, with
     /// <see cref="VotingRole.None"/> as its <see cref="VotingRoleChange.Previous"/> role. The sequence ends when the node stops.
     /// </summary>
-    /// <param name="cancellationToken">Ends the sequence.</param>
+    /// <param name="cancellationToken">Cancels the enumeration.</param>
     /// <returns>The changes.</returns>
     public async IAsyncEnumerable<VotingRoleChange> RoleChanges([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -97,16 +98,18 @@ public sealed class VotingNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Leaves the election: says goodbye to the other nodes and stops. They do not count this node as lost. Takes about a second at most.</summary>
-    /// <returns>A task that completes when everything is closed.</returns>
+    /// <summary>
+    /// Notifies the other nodes, so that they do not count this node as lost, and then stops. This takes up to about a second.
+    /// </summary>
+    /// <returns>A task that completes when the node has shut down.</returns>
     public Task LeaveAsync()
     {
         _actors.Leave();
         return _closed;
     }
 
-    /// <summary>Stops at once without a goodbye. The other nodes count this one as lost.</summary>
-    /// <returns>A task that completes when everything is closed.</returns>
+    /// <summary>Stops immediately without notifying the other nodes, which then count this node as lost.</summary>
+    /// <returns>A task that completes when the node has shut down.</returns>
     public Task StopAsync()
     {
         _ending.TrySetResult(null);
@@ -119,18 +122,22 @@ public sealed class VotingNode : IAsyncDisposable
     private static async Task<VotingNode> StartAsync(
         VotingNodeOptions options, ILoggerFactory loggers, StartedParts started, CancellationToken cancellationToken)
     {
-        var (time, logger, peerLogger) = ((TimeProvider)NodeTime.Instance, loggers.CreateLogger("ActorQuorum.Node"), loggers.CreateLogger("ActorQuorum.Transport"));
+        var time = NodeTime.Instance;
+        var logger = loggers.CreateLogger("ActorQuorum.Node");
+        var peerLogger = loggers.CreateLogger("ActorQuorum.Transport");
         var clusterId = VotingStart.ClusterIdOf(options.ClusterName);
         var ending = new TaskCompletionSource<VotingStop?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var epochs = started.Add(VotingStart.OpenEpochs(options, new LocalFileSystem(), clusterId));
-        if (options.DataDirectory is { } directory && PrivateFiles.FindExposure(directory) is { } exposure) logger.LogWarning("{Warning}", exposure);
+        if (options.DataDirectory is { } directory && PrivateFiles.FindExposure(directory) is { } exposure)
+            logger.LogWarning("{Warning}", exposure);
 
         // The port is part of the node's address, so it must be known before the actor system starts.
         var listening = started.Add(await VotingStart.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
         var self = VotingStart.SelfOf(options, (IPEndPoint)listening.LocalEndPoint!, time);
         var environment = started.Add(
             await VotingEnvironment.StartAsync(options, self, listening, time, loggers, cancellationToken).ConfigureAwait(false));
-        var roles = started.Add(RoleScripts.Of(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
+        var roles = started.Add(
+            RoleScripts.Of(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
         var broadcast = new UdpBroadcast(VotingStart.BroadcastOf(options), time, peerLogger, throttle);
         var discovery = started.Add(new NodeDiscovery(broadcast, clusterId, self, peerLogger, throttle));
@@ -154,7 +161,7 @@ public sealed class VotingNode : IAsyncDisposable
         return new(environment, actors, discovery, epochs, ending, roles, logger);
     }
 
-    /// <summary>Waits until the election ends, the user stops the node or an actor fails. Then closes everything.</summary>
+    /// <summary>Shuts the node down when it leaves the election, the user stops it, or an actor fails.</summary>
     private async Task CloseAtEndAsync()
     {
         await Task.WhenAny(_ending.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
@@ -163,7 +170,7 @@ public sealed class VotingNode : IAsyncDisposable
         _actors.StopClock();
         _actors.View.Close();
 
-        // This node is no longer the master, so its scripts must end. The rest is closed in the meantime.
+        // Stop the role scripts first, because this node is no longer the master. The rest of the shutdown runs concurrently.
         var scripts = _roles.StopAsync();
         try
         {

@@ -4,12 +4,12 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>All settings of a node of the constant election. <c>reference.conf</c> explains each default.</summary>
+/// <summary>The settings of a node in the constant election. <c>reference.conf</c> explains each default.</summary>
 public sealed record VotingNodeOptions
 {
     /// <summary>
-    /// The name of the node, with at most 300 characters (<c>node.name</c>). It must be unique among the running nodes. Null: the name consists
-    /// of the machine's name and the port.
+    /// The name of the node (<c>node.name</c>). It must be at most 300 characters long and unique among the running nodes.
+    /// If null, the machine name and port are used.
     /// </summary>
     public string? Name { get; init; }
 
@@ -22,12 +22,12 @@ public sealed record VotingNodeOptions
     /// <summary>The TCP port to listen on; 0 lets the system choose.</summary>
     public int Port { get; init; } = 8080;
 
-    /// <summary>Whether the node uses the next free port if <see cref="Port"/> is in use. It logs this.</summary>
+    /// <summary>Whether the node logs a warning and uses the next free port if <see cref="Port"/> is in use.</summary>
     public bool TakesNextFreePort { get; init; } = true;
 
     /// <summary>
-    /// The address where other nodes can reach this one (<c>discovery.advertise</c>). Null: the address to listen on. If the node listens on all
-    /// addresses, it uses the address of the interface that reaches <see cref="BroadcastAddress"/>.
+    /// The address at which other nodes can reach this node (<c>discovery.advertise</c>). If null, the listen address is used.
+    /// A node that listens on all addresses then advertises the interface that routes to <see cref="BroadcastAddress"/>.
     /// </summary>
     public string? AdvertisedAddress { get; init; }
 
@@ -37,10 +37,12 @@ public sealed record VotingNodeOptions
     /// <summary>The UDP port for broadcasts. It must be the same on all nodes (<c>discovery.port</c>).</summary>
     public int BroadcastPort { get; init; } = 5595;
 
-    /// <summary>The first pause between two announcements. Each later pause is twice as long (<c>discovery.first-pause</c>).</summary>
+    /// <summary>The initial interval between announcements, which doubles after each one (<c>discovery.first-pause</c>).</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The longest pause between two announcements. A node that has found another one always uses it (<c>discovery.longest-pause</c>).</summary>
+    /// <summary>
+    /// The maximum interval between announcements (<c>discovery.longest-pause</c>). A node that has a peer always uses this interval.
+    /// </summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The directory that stores the fencing epoch; null to keep it only in memory (<c>node.data-dir</c>).</summary>
@@ -56,16 +58,16 @@ public sealed record VotingNodeOptions
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 
     /// <summary>
-    /// Whether the node listens beyond this machine without TLS. Anyone who can reach the port can then join (<c>peers.insecure</c>).
+    /// Whether to accept peers from other machines without TLS (<c>peers.insecure</c>). Anyone who can reach the port can then join.
     /// </summary>
     public bool HasInsecurePeers { get; init; }
 
-    /// <summary>Settings for Akka.NET, for example for TLS (the section <c>akka</c>); null for none.</summary>
+    /// <summary>Additional Akka.NET settings, such as TLS (the <c>akka</c> section), or null.</summary>
     public Config? Akka { get; init; }
 
-    /// <summary>Converts the settings of a configuration file with <c>election.protocol = constant</c>. A port in use is then an error.</summary>
+    /// <summary>Converts the settings from a configuration file that has <c>election.protocol = constant</c>.</summary>
     /// <param name="options">The settings from the file.</param>
-    /// <returns>The settings of the constant election.</returns>
+    /// <returns>The equivalent settings, with <see cref="TakesNextFreePort"/> set to false.</returns>
     public static VotingNodeOptions From(NodeOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);

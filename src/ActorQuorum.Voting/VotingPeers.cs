@@ -4,17 +4,16 @@ using ActorQuorum.Remoting;
 namespace ActorQuorum.Voting;
 
 /// <summary>
-/// The rules for connections in the constant election. A node knows no other nodes at the start, and accepts all nodes of its cluster.
+/// Connection settings for the constant election. A node starts without known peers, so it accepts any node with the same cluster id.
 /// </summary>
 internal static class VotingPeers
 {
     /// <summary>The maximum size of a message. It has room for a roster with the maximum number of members and the longest names.</summary>
     public const int FrameSizeBytes = 2 << 20;
 
-    /// <summary>The minimum time between two equal warnings about a node.</summary>
+    /// <summary>The minimum interval between identical warnings about a node.</summary>
     public static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns the node's information about itself, and the rules for accepting messages.</summary>
     public static PeerOptions OptionsOf(ulong clusterId, VotingMember self, TimeProvider time) => new()
     {
         ClusterId = clusterId,

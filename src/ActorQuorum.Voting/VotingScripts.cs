@@ -2,12 +2,12 @@ using ActorQuorum.Roles;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>Converts role changes to the form for role scripts. It must get every change, in order.</summary>
+/// <summary>Translates role changes for the role scripts. The class is stateful and must receive every change in order.</summary>
 internal sealed class VotingScripts
 {
     private Fence _beganUnder;
 
-    /// <summary>Returns the node's role after a change. If only the epoch of a master rises, its leadership continues.</summary>
+    /// <summary>Returns the node's role after a change. A master that only raises its epoch does not begin a new tenure.</summary>
     public ScriptRole RoleAt(VotingRoleChange change)
     {
         var fence = Fence.OfEpoch(change.Formation, change.Epoch);

@@ -18,13 +18,13 @@ using VotingMetric = ActorQuorum.Configuration.VotingMetric;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>Prepares the start of a node: checks its settings, opens its port, and chooses its name and address.</summary>
+/// <summary>Prepares a node for startup: validates its settings, opens its port, and chooses its name and address.</summary>
 internal static class VotingStart
 {
     /// <summary>How many more ports are tried if the configured one is in use.</summary>
     private const int PortLimit = 100;
 
-    /// <summary>Returns the id of a cluster. A Raft cluster with the same name has another id.</summary>
+    /// <summary>Hashes the name with a prefix, so that the id differs from that of a Raft cluster with the same name.</summary>
     public static ulong ClusterIdOf(string clusterName) =>
         Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"constant\0{clusterName}"))));
 
@@ -36,23 +36,24 @@ internal static class VotingStart
         {
             try
             {
-                var socket = await PeerSockets.ListenAsync(new HostAndPort(options.ListenAddress, port), cancellationToken).ConfigureAwait(false);
+                var socket = await PeerSockets.ListenAsync(new HostAndPort(options.ListenAddress, port), cancellationToken)
+                    .ConfigureAwait(false);
                 if (port != options.Port) logger.LogWarning("Port {Busy} is in use; {Port} is used instead", options.Port, port);
                 return socket;
             }
-            catch (IOException e) when (MayTryNext(options, port) && e.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
+            catch (IOException e) when (
+                MayTryNext(options, port) && e.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
             {
-                // Try the next one.
+                // Try the next port.
             }
         }
     }
 
-    /// <summary>Opens the storage for the epoch.</summary>
     /// <exception cref="IOException">The data directory cannot be used.</exception>
     public static IEpochStore OpenEpochs(VotingNodeOptions options, IFileSystem files, ulong clusterId) =>
         options.DataDirectory is { } directory ? EpochFile.Open(files, directory, clusterId) : new MemoryEpochStore();
 
-    /// <summary>Returns the information about this node for other nodes. Each start of a node has a new id.</summary>
+    /// <summary>Creates the identity that this node announces. A node gets a new id every time it starts.</summary>
     public static VotingMember SelfOf(VotingNodeOptions options, IPEndPoint listeningOn, TimeProvider time)
     {
         var name = options.Name ?? string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}:{listeningOn.Port}");
@@ -65,7 +66,9 @@ internal static class VotingStart
     {
         Self = self,
         Seed = Draw(),
-        Metric = options.Election.Metric == VotingMetric.Port ? Core.Voting.VotingMetric.LowestPort : Core.Voting.VotingMetric.EarliestBirth,
+        Metric = options.Election.Metric == VotingMetric.Port
+            ? Core.Voting.VotingMetric.LowestPort
+            : Core.Voting.VotingMetric.EarliestBirth,
         OnMinority = options.Election.OnMinority == OnMinority.Wait ? Core.Voting.OnMinority.Wait : Core.Voting.OnMinority.Stop,
         Heartbeat = options.Election.Heartbeat,
         Settle = options.Election.Settle,
@@ -75,15 +78,12 @@ internal static class VotingStart
         Tick = TickOf(options.Election),
     };
 
-    /// <summary>Returns the address for broadcasts.</summary>
-    /// <exception cref="ArgumentException">The address is invalid.</exception>
     public static IPEndPoint BroadcastOf(VotingNodeOptions options) =>
         IPAddress.TryParse(options.BroadcastAddress, out var address) && address.AddressFamily == AddressFamily.InterNetwork
             ? new(address, options.BroadcastPort)
-            : throw new ArgumentException($"the broadcast address \"{options.BroadcastAddress}\" is not an IPv4 address, such as 255.255.255.255.", nameof(options));
+            : throw new ArgumentException(
+                $"the broadcast address \"{options.BroadcastAddress}\" is not an IPv4 address, such as 255.255.255.255.", nameof(options));
 
-    /// <summary>Checks the settings.</summary>
-    /// <exception cref="ArgumentException">A setting is invalid. The message says which one, and what to do.</exception>
     public static void Check(VotingNodeOptions options)
     {
         if (options.Name is { } name && PeerContact.ValidateName(name) is { } why)
@@ -93,9 +93,13 @@ internal static class VotingStart
         if (options.BroadcastPort is < 1 or > ushort.MaxValue)
             throw new ArgumentException($"the broadcast port {options.BroadcastPort} is invalid; use 1 to 65535.", nameof(options));
         if (options.FirstPause <= TimeSpan.Zero || options.MaxPause < options.FirstPause)
-            throw new ArgumentException("the first pause between announcements must be positive, and must not exceed the longest pause.", nameof(options));
+            throw new ArgumentException(
+                "the first pause between announcements must be positive, and must not exceed the longest pause.", nameof(options));
         if (options.AdvertisedAddress is { } advertised && !IsReachable(advertised))
-            throw new ArgumentException($"no node can connect to the advertised address \"{advertised}\"; use an address or host name of this machine, without a port.", nameof(options));
+            throw new ArgumentException(
+                $"no node can connect to the advertised address \"{advertised}\"; "
+                + "use an address or host name of this machine, without a port.",
+                nameof(options));
         _ = BroadcastOf(options);
         Check(options.Election);
     }
@@ -103,14 +107,16 @@ internal static class VotingStart
     private static void Check(VotingElectionOptions election)
     {
         if (election.Heartbeat < TimeSpan.FromMilliseconds(5) || election.StopActing < 2 * election.Heartbeat)
-            throw new ArgumentException("the heartbeat must be at least 5 ms, and stop-acting must be at least two heartbeats.", nameof(election));
+            throw new ArgumentException(
+                "the heartbeat must be at least 5 ms, and stop-acting must be at least two heartbeats.", nameof(election));
         if (election.Lost < election.StopActing + election.Heartbeat)
-            throw new ArgumentException("lost must be at least stop-acting plus a heartbeat, or two masters could act at the same time.", nameof(election));
+            throw new ArgumentException(
+                "lost must be at least stop-acting plus a heartbeat, or two masters could act at the same time.", nameof(election));
     }
 
     /// <summary>
-    /// Returns the time between two ticks. Two ticks per heartbeat are enough, so that an idle node rarely wakes up. A deadline is noticed
-    /// up to one tick late, so a tick is at most a third of the time between stop-acting and lost.
+    /// Ticks only twice per heartbeat, so that an idle node rarely wakes up. A deadline can be detected up to one tick late, so the
+    /// interval is capped at a third of the margin between the <c>stop-acting</c> and <c>lost</c> timeouts.
     /// </summary>
     private static TimeSpan TickOf(VotingElectionOptions election)
     {

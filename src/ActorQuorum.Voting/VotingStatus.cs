@@ -14,24 +14,22 @@ public enum VotingRole
 }
 
 /// <summary>
-/// A change of a node's role, of its master, or only of the epoch. If only the epoch has changed, the same master continues, and no other
-/// node was master in between.
+/// A change to a node's role, master or epoch. If only the epoch has changed, the same master has continued without interruption.
 /// </summary>
 /// <param name="Role">The new role.</param>
 /// <param name="Master">The name of the master; null if <paramref name="Role"/> is <see cref="VotingRole.None"/>.</param>
 /// <param name="Formation">The id of the group of nodes that elected the master; zero before the first election.</param>
-/// <param name="Epoch">The number of the mastership. Within a formation, each mastership has a higher number than all before it. So it can
-/// serve as a fencing token.</param>
+/// <param name="Epoch">The master's epoch. It increases with each new master in a formation, so it can serve as a fencing token.</param>
 /// <param name="Previous">The previous role.</param>
 public sealed record VotingRoleChange(VotingRole Role, string? Master, ulong Formation, long Epoch, VotingRole Previous);
 
-/// <summary>The state of a node in the constant election and of the other nodes, as this node knows them.</summary>
+/// <summary>A node's state in the constant election, and its view of the other nodes.</summary>
 public sealed record VotingStatus
 {
     /// <summary>The name of the node.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The address (host:port) for other nodes.</summary>
+    /// <summary>The address (host:port) that other nodes connect to.</summary>
     public required string Address { get; init; }
 
     /// <summary>The current role.</summary>
@@ -43,7 +41,7 @@ public sealed record VotingStatus
     /// <summary>The id of the group of nodes that elected the master.</summary>
     public ulong Formation { get; init; }
 
-    /// <summary>The number of the mastership in its formation.</summary>
+    /// <summary>The master's epoch, which increases with each new master in the formation.</summary>
     public long Epoch { get; init; }
 
     /// <summary>The names of the connected nodes.</summary>

@@ -15,7 +15,7 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
 
     public IReadOnlyList<string> Errors => [.. _lines.Where(line => line.Level >= LogLevel.Error).Select(line => line.Text)];
 
-    /// <summary>Errors with an exception. They always mean a bug.</summary>
+    /// <summary>Errors logged with an exception, which always indicate a bug.</summary>
     public IReadOnlyList<string> Defects =>
         [.. _lines.Where(line => line.Level >= LogLevel.Error && line.Cause is not null).Select(line => $"{line.Text} {line.Cause}")];
 
@@ -30,7 +30,8 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         _lines.Enqueue((logLevel, formatter(state, exception), exception));
 
     public void Dispose()

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <summary>The state that a node finds on its disk when it starts.</summary>
+/// <summary>The state that a node loads from disk at startup.</summary>
 /// <param name="State">Term, vote and identity.</param>
 /// <param name="Entries">All entries after <see cref="Base"/>, without gaps.</param>
 internal sealed record DurableState(HardState State, IReadOnlyList<Entry> Entries)
@@ -11,20 +11,17 @@ internal sealed record DurableState(HardState State, IReadOnlyList<Entry> Entrie
     public LogBase Base { get; init; } = new(0, 0, IsReset: false);
 
     /// <summary>
-    /// The snapshot that the state machine was restored from. Its last entry can be after the end of the log if the node died during an
-    /// installation.
+    /// The snapshot that the state machine was restored from. It may extend past the end of the log if the node crashed while
+    /// installing it.
     /// </summary>
     public SnapshotMetadata Snapshot { get; init; } = SnapshotMetadata.None;
 
-    /// <summary>The index of the last entry, or of the base if there are no entries.</summary>
     public long LastIndex => Base.Index + Entries.Count;
 
-    /// <summary>The term of the last entry, or of the base if there are no entries.</summary>
     public long LastTerm => Entries.Count > 0 ? Entries[^1].Term : Base.Term;
 
     /// <summary>Returns the latest configuration in the snapshot and the log; empty if there is none.</summary>
     public Membership LatestMembership() => Snapshot.After([.. Entries.Where(entry => entry.Index > Snapshot.Index)]).Membership;
 
-    /// <summary>The state of an empty disk.</summary>
     public static DurableState Empty { get; } = new(HardState.Initial, []);
 }

@@ -11,33 +11,27 @@ namespace ActorQuorum.Core.Raft;
 internal readonly record struct Accepted(long RequestId, long Index, long Term);
 
 /// <summary>
-/// A request was refused, and certainly nothing was done. This node is not the leader, hands over its leadership, or is overloaded.
+/// A request was refused and had no effect, because this node is not the leader, is handing over leadership, or is overloaded.
 /// </summary>
 /// <param name="RequestId">The caller's id for the request.</param>
 /// <param name="IsOverloaded">Whether the node is the leader, but has too many uncommitted entries.</param>
 internal readonly record struct Refused(long RequestId, bool IsOverloaded = false);
 
-/// <summary>Reads that are linearizable when the state machine has applied <paramref name="Index"/>.</summary>
-/// <param name="Index">The read index (Raft §8).</param>
-/// <param name="RequestIds">The callers' ids for the requests.</param>
+/// <summary>Reads that can be served once the state machine has applied the read index, <paramref name="Index"/> (Raft §8).</summary>
 internal readonly record struct ReadReady(long Index, ImmutableArray<long> RequestIds);
 
-/// <summary>A membership change has reached the point that its caller waits for.</summary>
-/// <param name="RequestId">The caller's id for the request.</param>
-/// <param name="Membership">The current members.</param>
+/// <summary>A membership change has been committed, so the caller can be answered.</summary>
 internal readonly record struct ChangeDone(long RequestId, Membership Membership);
 
-/// <summary>A membership change was not made.</summary>
-/// <param name="RequestId">The caller's id for the request.</param>
-/// <param name="Refusal">The reason. Only with <see cref="MembershipRefusal.OutcomeUnknown"/> can the change still take effect.</param>
-/// <param name="Text">The details, for the caller.</param>
+/// <summary>
+/// A membership change failed. It may still take effect only if the reason is <see cref="MembershipRefusal.OutcomeUnknown"/>.
+/// </summary>
 internal readonly record struct ChangeRefused(long RequestId, MembershipRefusal Refusal, string Text);
 
 /// <summary>The current configuration was appended, truncated, installed or committed.</summary>
 /// <param name="Latest">The latest configuration in the log, which is in force.</param>
 /// <param name="IsCommitted">Whether it is known to be committed.</param>
-/// <param name="Departing">Removed members that must still learn of their removal. Disconnect them only after they have left this
-/// list.</param>
+/// <param name="Departing">Removed members that have not learned of their removal yet. Keep them connected while they are listed.</param>
 internal sealed record ConfigurationInUse(Membership Latest, bool IsCommitted, ImmutableArray<ClusterMember> Departing);
 
 /// <summary>Why a node changed its role or its leader.</summary>
@@ -61,7 +55,7 @@ internal enum RoleCause
     /// <summary>A message from the leader of the term arrived.</summary>
     LeaderHeard,
 
-    /// <summary>A leader no longer received answers from a quorum (dissertation §6.2).</summary>
+    /// <summary>The leader stopped receiving replies from a quorum (dissertation §6.2).</summary>
     QuorumLost,
 
     /// <summary>The previous leader handed over its leadership.</summary>
@@ -84,13 +78,13 @@ internal sealed record RoleChange(
     Role From, Role To, long Term, MemberId Leader, RoleCause Cause, MemberId Other, TimeSpan Silence, ImmutableArray<MemberId> Votes);
 
 /// <summary>
-/// The results of a turn of the core, which the actors must carry out. Each core has one object and clears it for each turn.
+/// The results of a turn, which the actors must carry out. Each core reuses one instance and clears it before each turn.
 /// </summary>
 internal sealed class Effects
 {
     public List<RaftMessage> Messages { get; } = [];
 
-    /// <summary>Work for the disk, in the order of the turns; null if there is none.</summary>
+    /// <summary>The changes to write to disk, or null. Requests from successive turns must be written in order.</summary>
     public Persist? Persist { get; set; }
 
     /// <summary>Entries to apply. They are committed and durable on this node.</summary>
@@ -119,7 +113,6 @@ internal sealed class Effects
     /// <summary>A snapshot to store and install; null if there is none. Answer with <see cref="SnapshotInstalled"/>.</summary>
     public SnapshotMetadata? InstallSnapshot { get; set; }
 
-    /// <summary>Removes the results of the last turn.</summary>
     public void Clear()
     {
         Messages.Clear();

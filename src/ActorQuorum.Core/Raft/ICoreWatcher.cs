@@ -1,11 +1,10 @@
 namespace ActorQuorum.Core.Raft;
 
-/// <summary>Observes each step of a core. The simulator uses it to check invariants. There is none in production.</summary>
+/// <summary>Observes each step of a core, so that the simulator can check invariants. Not used in production.</summary>
 internal interface ICoreWatcher
 {
     void Handled(TimeSpan now, RaftInput input);
 
-    /// <summary>Called at the end of a turn.</summary>
-    /// <param name="effects">The results of the turn. They are valid only during the call.</param>
+    /// <summary>Called at the end of a turn. The effects are valid only during the call.</summary>
     void TurnEnded(Effects effects);
 }

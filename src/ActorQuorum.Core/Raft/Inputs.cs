@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <summary>An input of the core. All kinds are in this file.</summary>
+/// <summary>An input to the core. All input types are declared in this file.</summary>
 internal abstract record RaftInput;
 
 internal sealed record Tick : RaftInput
@@ -23,7 +23,7 @@ internal sealed record Propose(long RequestId, ReadOnlyMemory<byte> Payload) : R
 /// <summary>A client needs an index for a linearizable read.</summary>
 internal sealed record Read(long RequestId) : RaftInput
 {
-    /// <summary>Whether it can wait for the next regular heartbeat. Many such reads then need no messages of their own.</summary>
+    /// <summary>Whether the read can wait for the next regular heartbeat instead of triggering an extra round.</summary>
     public bool CanWait { get; init; }
 }
 
@@ -34,7 +34,6 @@ internal sealed record Persisted(long LastIndex, long Generation, long Sequence)
 internal sealed record Applied(long Index) : RaftInput;
 
 /// <summary>The connection to a member was lost. The last messages to it may not have arrived.</summary>
-/// <param name="Peer">The member.</param>
 internal sealed record Unreachable(MemberId Peer) : RaftInput;
 
 /// <summary>An operator wants this node to hand over its leadership (dissertation §3.10).</summary>
@@ -51,19 +50,14 @@ internal sealed record ChangeMembers(long RequestId, MembershipChange Change) : 
 /// <summary>A snapshot on this node is durable, so its entries are no longer needed.</summary>
 internal sealed record SnapshotTaken(long Index) : RaftInput;
 
-/// <summary>A requested snapshot was sent completely. The follower answers when it has installed it.</summary>
-/// <param name="To">The follower.</param>
-/// <param name="Metadata">The last entry in the snapshot.</param>
+/// <summary>A requested snapshot has been sent in full. The follower replies after installing it.</summary>
 internal sealed record SnapshotSent(MemberId To, SnapshotMetadata Metadata) : RaftInput;
 
 /// <summary>A requested snapshot could not be sent.</summary>
 internal sealed record SnapshotFailed(MemberId To) : RaftInput;
 
-/// <summary>A complete and valid snapshot from a leader arrived.</summary>
-/// <param name="From">The leader that sent it.</param>
-/// <param name="Term">The leader's term when it sent the snapshot.</param>
-/// <param name="Metadata">The last entry in the snapshot.</param>
+/// <summary>A complete, valid snapshot has arrived from the leader of <paramref name="Term"/>.</summary>
 internal sealed record SnapshotArrived(MemberId From, long Term, SnapshotMetadata Metadata) : RaftInput;
 
-/// <summary>A snapshot that the core wanted to install is durable, and the state machine has its state.</summary>
+/// <summary>The snapshot that the core asked to install is durable, and the state machine has been restored from it.</summary>
 internal sealed record SnapshotInstalled(SnapshotMetadata Metadata) : RaftInput;

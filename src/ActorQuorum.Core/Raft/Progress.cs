@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// The progress of one follower, as the leader knows it (Raft figure 2: nextIndex and matchIndex). It includes the unanswered messages.
+/// The leader's view of one follower's progress (Raft figure 2: nextIndex and matchIndex), including in-flight messages.
 /// </summary>
 internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSpan now)
 {
@@ -14,22 +14,22 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public MemberId Id { get; } = id;
 
-    /// <summary>The follower's session (<see cref="ClusterMember.Session"/>). All values below belong to it.</summary>
+    /// <summary>The follower's session (<see cref="ClusterMember.Session"/>). A new session gets a new instance.</summary>
     public long Session { get; } = session;
 
     /// <summary>The follower's addresses, which are still needed after it was removed from the configuration.</summary>
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 
-    /// <summary>The index of the entry that removed it; zero while it is a member.</summary>
+    /// <summary>The index of the entry that removed the follower; zero while it is a member.</summary>
     public long RemovalIndex { get; private set; }
 
-    /// <summary>The time until which the leader tells it about its removal.</summary>
+    /// <summary>When the leader stops trying to notify the follower of its removal.</summary>
     public TimeSpan RemovalDeadline { get; private set; }
 
-    /// <summary>The incarnation of the data directory that the values below belong to; zero before the first answer.</summary>
+    /// <summary>The incarnation that this progress describes; zero before the first reply.</summary>
     public ulong Incarnation { get; private set; }
 
-    /// <summary>Whether the follower says that it counts for quorums.</summary>
+    /// <summary>Whether the follower reports that it counts for quorums.</summary>
     public bool CanVote { get; set; }
 
     /// <summary>The last index that is durable on the follower and matches this log.</summary>
@@ -37,35 +37,34 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public long NextIndex { get; private set; } = nextIndex;
 
-    /// <summary>Whether the leader does not know yet where the logs match. Then it sends only one message at a time.</summary>
+    /// <summary>Whether the leader is still searching for the point where the logs match, one message at a time.</summary>
     public bool IsProbing { get; private set; } = true;
 
-    /// <summary>Whether that message has no answer yet.</summary>
     public bool IsProbeOut { get; set; }
 
-    /// <summary>Whether a snapshot is being sent or installed. Then the leader sends nothing else except heartbeats.</summary>
+    /// <summary>Whether a snapshot is being sent or installed. In this state, the leader sends heartbeats but no entries.</summary>
     public bool IsSnapshotting { get; private set; }
 
-    /// <summary>Whether the snapshot was sent completely and only its installation is missing.</summary>
+    /// <summary>Whether the snapshot has been sent in full and the leader is waiting for the follower to install it.</summary>
     public bool IsSnapshotSent { get; private set; }
 
-    /// <summary>The lowest possible last index of the snapshot. Later entries are kept.</summary>
+    /// <summary>A lower bound for the snapshot's last index. The leader retains the entries after it.</summary>
     public long SnapshotIndex { get; private set; }
 
-    /// <summary>Whether it needed a snapshot and has not caught up with the log since.</summary>
+    /// <summary>Whether the follower needed a snapshot and has not caught up with the log since.</summary>
     public bool IsCatchingUp { get; private set; }
 
     /// <summary>
-    /// Whether it installed a snapshot but needs another one, because the log grew too fast and the next entries are already compacted.
+    /// Whether the follower installed a snapshot but needs another, because the entries that follow it were compacted in the meantime.
     /// </summary>
     public bool OutgrewRetention { get; private set; }
 
     public TimeSpan InstallDeadline { get; private set; } = TimeSpan.MaxValue;
 
-    /// <summary>The time before which no new snapshot is sent, after one has failed.</summary>
+    /// <summary>The earliest time to retry after a failed snapshot.</summary>
     public TimeSpan SnapshotPause { get; private set; }
 
-    /// <summary>The number of snapshots in a row that could not be sent.</summary>
+    /// <summary>The number of consecutive failures to send a snapshot.</summary>
     public int SnapshotFailures { get; private set; }
 
     public long ConfirmedRound { get; private set; }
@@ -73,16 +72,15 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     public TimeSpan LastHeard { get; set; } = now;
 
     /// <summary>
-    /// The time when its match index last rose, or when the leader last sent something to a follower that had everything, or asked for its
-    /// position.
+    /// When the leader began waiting for progress. It is reset when the match index advances, when entries are sent with none
+    /// in flight, and when the leader sends an empty AppendEntries to check the follower's position.
     /// </summary>
     public TimeSpan LastAdvance { get; set; } = now;
 
-    /// <summary>The number of messages without an answer.</summary>
     public int UnderWay => _underWay.Count;
 
     /// <summary>
-    /// Resets the progress after an answer from another data directory, because the content of the old one says nothing about the new one.
+    /// Resets the progress when the follower replies with a new incarnation, because the entries in its old data directory are lost.
     /// </summary>
     public void ResetIncarnation(ulong incarnation, long lastIndex)
     {
@@ -100,7 +98,6 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Probe();
     }
 
-    /// <summary>Notes that entries up to <paramref name="lastIndex"/> were sent.</summary>
     public void Sent(long lastIndex, TimeSpan now)
     {
         if (_underWay.Count == 0) LastAdvance = now;
@@ -109,7 +106,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     }
 
     /// <summary>
-    /// Notes that the follower has all entries up to <paramref name="index"/>. This log ends at <paramref name="lastIndex"/>.
+    /// Records that the follower has all entries up to <paramref name="index"/>. The leader's log ends at <paramref name="lastIndex"/>.
     /// </summary>
     public void Matched(long index, long lastIndex, TimeSpan now)
     {
@@ -137,7 +134,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Probe();
     }
 
-    /// <summary>Notes that the follower needs a snapshot up to <paramref name="index"/> or later.</summary>
+    /// <summary>Records that the follower needs a snapshot that covers at least <paramref name="index"/>.</summary>
     public void BeginSnapshot(long index)
     {
         Probe();
@@ -148,9 +145,6 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         InstallDeadline = TimeSpan.MaxValue;
     }
 
-    /// <summary>
-    /// Notes that a snapshot up to <paramref name="index"/> was sent and should be installed by <paramref name="deadline"/>.
-    /// </summary>
     public void SnapshotSent(long index, TimeSpan deadline)
     {
         IsSnapshotSent = true;
@@ -159,12 +153,11 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         InstallDeadline = deadline;
     }
 
-    /// <summary>Counts a snapshot that could not be sent.</summary>
     public void SnapshotFailed() => SnapshotFailures++;
 
     /// <summary>
-    /// Stops waiting for a snapshot that was not sent, or not installed in time. The leader probes the follower's log again, because the
-    /// snapshot may be installed although no answer arrived. Another snapshot is not sent before <paramref name="pause"/>.
+    /// Stops waiting for a snapshot that failed or was not installed in time. The leader probes the follower again, because only the
+    /// reply may have been lost. No other snapshot is sent before <paramref name="pause"/>.
     /// </summary>
     public void EndSnapshot(TimeSpan pause)
     {
@@ -174,12 +167,8 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Probe();
     }
 
-    /// <summary>Notes that it has caught up after a snapshot.</summary>
     public void CaughtUp() => IsCatchingUp = false;
 
-    /// <summary>
-    /// Notes that it was removed by the entry at <paramref name="index"/>. The leader tells it so until <paramref name="deadline"/>.
-    /// </summary>
     public void MarkRemoved(long index, TimeSpan deadline)
     {
         if (RemovalIndex > 0) return;
@@ -188,13 +177,12 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     }
 
     /// <summary>
-    /// Whether the follower has caught up (dissertation §4.2.1). A round sends it all entries that the log had when the round began. It has
-    /// caught up if it has all entries, or if its last round and the current one each take less than an election timeout.
+    /// Whether the follower has all entries, or both its previous and current catch-up rounds have taken less than an election timeout.
+    /// A round replicates all entries that were in the log when the round began (dissertation §4.2.1).
     /// </summary>
     public bool HasCaughtUp(long lastIndex, TimeSpan now, TimeSpan electionTimeout) =>
         MatchIndex >= lastIndex || (_lastRound < electionTimeout && now - _roundBegan < electionTimeout);
 
-    /// <summary>Notes that the follower confirmed a heartbeat round.</summary>
     public void Confirmed(long round) => ConfirmedRound = Math.Max(ConfirmedRound, round);
 
     private void MeasureRound(long lastIndex, TimeSpan now)

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Limits how fast followers that are behind get old entries. These entries are already committed, so no client waits for them. Without a
-/// limit, they would delay new writes on the network, the disks and the processors.
+/// Limits the rate at which lagging followers receive old entries. These entries are already committed, so no client is waiting for
+/// them. Without a limit, they would compete with new writes for network, disk and CPU.
 /// </content>
 internal sealed partial class RaftCore
 {
@@ -13,7 +13,7 @@ internal sealed partial class RaftCore
 
     private readonly RateBound _catchUp;
 
-    /// <summary>Returns the largest size of entries in the next message to a follower, or zero if it must wait.</summary>
+    /// <summary>Returns how many bytes of entries the next message to a follower may carry, or zero if the leader must wait.</summary>
     private int AppendRoom(Progress follower)
     {
         if (follower.NextIndex > CommitIndex || IsNeeded(follower)) return _options.AppendSizeBytes;
@@ -21,11 +21,12 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether no entry can be committed before this follower has caught up, because the members without a backlog are not a quorum.
+    /// Whether commits depend on this follower catching up, because the up-to-date members do not form a quorum without it.
     /// </summary>
     private bool IsNeeded(Progress follower) =>
         !_memberships.Latest.IsQuorum(id =>
-            id == Self || (FollowerOf(id) is { } other && other != follower && Counts(other) && IsReachable(other) && other.NextIndex > CommitIndex));
+            id == Self
+            || (FollowerOf(id) is { } other && other != follower && Counts(other) && IsReachable(other) && other.NextIndex > CommitIndex));
 
     /// <summary>Counts old entries against the rate limit, even if the limit did not apply to this follower.</summary>
     private void CountCatchUp(Progress follower, ReadOnlySpan<Entry> entries)

@@ -4,7 +4,7 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     /// <summary>
-    /// Raft §5.4.2: a leader counts replicas only for entries of its own term. Earlier entries are committed with them (figure 8).
+    /// Raft §5.4.2: a leader counts replicas only for entries from its own term. Earlier entries are committed indirectly (figure 8).
     /// </summary>
     private void AdvanceCommit()
     {

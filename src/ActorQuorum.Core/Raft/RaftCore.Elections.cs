@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Leader election: Raft §5.1, §5.2, §5.4.1. Pre-vote: dissertation §9.6. Protection of a working leader: dissertation §6.2.
+/// Leader election: Raft §5.1, §5.2, §5.4.1. Pre-vote: dissertation §9.6. Leader stickiness: dissertation §6.2.
 /// </content>
 internal sealed partial class RaftCore
 {
@@ -61,8 +61,10 @@ internal sealed partial class RaftCore
 
         if (request.IsPreVote)
         {
-            // A pre-vote promises nothing, so neither the term nor the vote changes.
-            Answer(request, CanVote && request.Term >= Term && !IsOfReplaced(request) && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
+            // A pre-vote is not binding, so neither the term nor the vote changes.
+            Answer(
+                request,
+                CanVote && request.Term >= Term && !IsOfReplaced(request) && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
             return;
         }
 
@@ -89,7 +91,7 @@ internal sealed partial class RaftCore
         && !IsOfReplaced(request)
         && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm);
 
-    /// <summary>Dissertation §6.2, §9.6: a leader, and a follower that hears its leader, refuse votes that would depose it.</summary>
+    /// <summary>Dissertation §6.2, §9.6: a node refuses to vote if it is the leader or has heard from the leader recently.</summary>
     private bool IsSticky =>
         Role == Role.Leader || (!Leader.IsNone && _now - _leaderLastHeard < _options.ElectionTimeout);
 
@@ -110,15 +112,15 @@ internal sealed partial class RaftCore
         var asked = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
         if (Role != asked || reply.RequestTerm != Term) return;
 
-        // An answer counts only if the log binds the sender to this data directory. A member whose disk was wiped could vote twice.
+        // A reply counts only if the log binds the sender to this incarnation. Otherwise a member with a wiped disk could vote twice.
         if (reply.Incarnation != _memberships.Latest.BindingOf(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
         CountVotes();
     }
 
     /// <summary>
-    /// Counts the candidate's own vote when it is durable. The requests to the others are sent only then, so the election timeout starts
-    /// now.
+    /// Counts the candidate's own vote once it is durable. The vote requests are held back until then, so the election timeout
+    /// restarts here.
     /// </summary>
     private void CountOwnVote()
     {
@@ -163,7 +165,7 @@ internal sealed partial class RaftCore
         _votes.Clear();
     }
 
-    /// <summary>Follows the leader of a current term, and restarts the election timeout.</summary>
+    /// <summary>Follows the leader of the current or a later term, and restarts the election timeout.</summary>
     private void Follow(long term, MemberId leader)
     {
         Invariant.Check(term > Term || Role != Role.Leader, $"two leaders in term {term}: {Self} and {leader}");

@@ -5,8 +5,8 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Identity (docs/deviations.md). A lost data directory takes its vote and its acknowledgements with it. So a member can vote and counts
-/// for quorums only if the cluster knows its incarnation, either from the founding or from an entry that binds it.
+/// Identity (docs/deviations.md). A member that loses its data directory forgets its vote and the entries that it acknowledged.
+/// A member therefore votes and counts for quorums only if the cluster has recorded its incarnation, at founding or in a log entry.
 /// </content>
 internal sealed partial class RaftCore
 {
@@ -15,7 +15,7 @@ internal sealed partial class RaftCore
     private (ImmutableArray<Voter> View, ulong Fingerprint) _fingerprint = ([], 0);
 
     /// <summary>
-    /// Whether the cluster was founded with another data directory of this member. Then this one must be bound by a log entry.
+    /// Whether the cluster was founded with a different incarnation of this member. If so, a log entry must bind the current incarnation.
     /// </summary>
     public bool IsReplaced => _isReplaced;
 
@@ -23,14 +23,12 @@ internal sealed partial class RaftCore
     public ImmutableArray<MemberId> UnknownFounders =>
         CanVote || IsFoundingOver ? [] : [.. _options.Members.Where(id => id != Self && !_introductions.ContainsKey(id))];
 
-    /// <summary>Whether a leader with other founding members was heard. Then this data directory cannot join that cluster.</summary>
+    /// <summary>Whether this node has heard from a leader with different founders. This data directory cannot join that cluster.</summary>
     public bool IsFoundedElsewhere { get; private set; }
 
     private ImmutableArray<Voter> FoundingView => _state.Founding;
 
-    /// <summary>
-    /// A hash of the founding members, which every message of a leader contains. It is computed when the founding members change.
-    /// </summary>
+    /// <summary>A hash of the founding members. It is cached, because every heartbeat and AppendEntries carries it.</summary>
     private ulong Fingerprint
     {
         get
@@ -41,12 +39,12 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the cluster was already founded. A node that heard a leader, or has entries from one, never founds a second cluster. That is
-    /// also true if it meets founding members that were removed and lost their disks.
+    /// Whether the cluster has already been founded. A node that has heard from a leader or has log entries never founds a second
+    /// cluster, even if it is contacted by former founders that were removed and then lost their disks.
     /// </summary>
     private bool IsFoundingOver => _options.IsJoining || _isReplaced || !_lastLeader.IsNone || _log.LastIndex > 0;
 
-    /// <summary>A single node founds its cluster at once. Other nodes start by introducing themselves.</summary>
+    /// <summary>A sole member founds its cluster immediately. In a larger cluster, the members introduce themselves first.</summary>
     private void StartIdentity()
     {
         _introductionDeadline = _now;
@@ -86,7 +84,7 @@ internal sealed partial class RaftCore
 
         if (IsFoundingOver) return;
 
-        // Incarnations only rise, so late messages from an older data directory of this member are ignored.
+        // Incarnations only increase, so a lower one identifies a delayed message from the sender's previous data directory.
         var isNews = !_introductions.TryGetValue(introduction.From, out var known) || introduction.Incarnation >= known.Incarnation;
         if (!isNews) return;
         _introductions[introduction.From] = introduction;
@@ -94,9 +92,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the leader's cluster was founded with other members. For example, a node whose configuration names only itself founds a
-    /// cluster at once, even if its disk was lost and the real cluster has grown since. Its log can look similar but has other entries, so
-    /// it must ignore that leader.
+    /// Whether the leader's cluster has different founders. For example, a node configured as the only member founds a new cluster
+    /// after losing its disk, even if the original cluster has grown since. The two logs may then hold different entries with the same
+    /// index and term, so the node must ignore the original cluster's leader.
     /// </summary>
     private bool IsOfAnotherFounding(ulong founding)
     {
@@ -115,22 +113,22 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether this member was added but is not bound yet. Then it introduces itself, because the leader may not know its name.
+    /// Whether this member has been added but not bound yet. It keeps introducing itself, because the leader may not know its name.
     /// </summary>
     private bool IsUnbound => _memberships.Latest.Find(Self) is { Incarnation: 0 };
 
-    /// <summary>Whether the log binds a later data directory of this member. Then this one has lost its vote.</summary>
+    /// <summary>Whether the log binds a later incarnation of this member. If so, this node must no longer vote.</summary>
     private bool IsSuperseded => _memberships.Latest.BindingOf(Self) > _options.Incarnation;
 
     /// <summary>
-    /// Whether this node or the candidate uses a data directory that was replaced. If both directories voted, the member would have two
-    /// votes. A directory that is newer than the one in this log is accepted, because a later entry may bind it.
+    /// Whether this node or the candidate runs on a data directory that has been replaced. If both the old and the new directory voted,
+    /// the member would have two votes. An incarnation newer than the bound one is accepted, because a later entry may bind it.
     /// </summary>
     private bool IsOfReplaced(RequestVote request) =>
         IsSuperseded || request.Incarnation < _memberships.Latest.BindingOf(request.From);
 
     /// <summary>
-    /// Learns the founding members from a proven member. They contain this data directory, or an earlier one of this member.
+    /// Learns the founders from a proven member. If they do not include this node's incarnation, its data directory is a replacement.
     /// </summary>
     private void LearnFounders(Introduction introduction)
     {
@@ -146,9 +144,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Founds the cluster at the first start. Nobody votes before every founding member was heard and all have stored the same
-    /// incarnations. Otherwise a member that lost its disk in the meantime could help to found a second cluster. Incarnations only rise, so
-    /// two different lists can never both be accepted by all.
+    /// Founds the cluster on first start. No node votes until it has heard from every founder and all have stored the same list of
+    /// incarnations. Otherwise a member that lost its disk in the meantime could help found a second cluster. Incarnations only
+    /// increase, so the founders can never all accept two different lists.
     /// </summary>
     private void Prepare()
     {
@@ -185,8 +183,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Binds a member to a new data directory by a log entry, which is committed without that member. The entry also contains the name and
-    /// addresses that it sent.
+    /// Appends an entry that binds a member to a new incarnation and records the name and addresses that the member reported.
+    /// The member does not count toward the quorum that commits this entry.
     /// </summary>
     private void Bind(MemberId id, ulong incarnation, MemberContact? told)
     {
@@ -197,19 +195,27 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Combines the known contact with the one that the member sent. The member knows its name and client address best, but its peer
+    /// Merges the stored contact with the reported contact. The reported name and client address take precedence, but the peer
     /// address stays as configured.
     /// </summary>
     private static MemberContact ContactOf(ClusterMember member, MemberContact? told) =>
-        told is { IsWithinBounds: true } ? new MemberContact(told.Name, member.Contact.Peer, told.Client).Or(member.Contact).Or(told) : member.Contact;
+        told is { IsWithinBounds: true }
+            ? new MemberContact(told.Name, member.Contact.Peer, told.Client).Or(member.Contact).Or(told)
+            : member.Contact;
 
     /// <summary>
-    /// An unproven member becomes proven when a committed entry that binds it is durable on its disk (docs/deviations.md, "Identity"). Its vote
-    /// in this term goes to its leader, because the lost directory may have voted for another. The list that it only prepared is replaced by the
-    /// real founding members. Otherwise it could pass on the wrong list, and other wiped members in it would become proven. Without a
-    /// leader there is nobody to vote for, so the member waits for one. After a restart with a snapshot, it can know committed entries
-    /// before it hears a leader.
+    /// Marks this member as proven once the entry that binds it is committed and locally durable (docs/deviations.md, "Identity").
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// The member may have voted in this term before it lost its data directory, so it records a vote for the leader to avoid voting
+    /// again. It must therefore wait for a leader, even if a restored snapshot already shows that the entry is committed.
+    /// </para>
+    /// <para>
+    /// The actual founders replace any list that the member has prepared. Otherwise it could pass on the wrong list, and other wiped
+    /// members on that list would consider themselves proven.
+    /// </para>
+    /// </remarks>
     private void AllowVoteByBinding()
     {
         if (CanVote || Leader.IsNone) return;

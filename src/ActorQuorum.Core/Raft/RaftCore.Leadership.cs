@@ -2,14 +2,14 @@ using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>The leader's heartbeats, and its resignation when no quorum answers (dissertation §6.2).</content>
+/// <content>Sends the leader's heartbeats, and steps down when a quorum stops replying (dissertation §6.2).</content>
 internal sealed partial class RaftCore
 {
     private Progress[] _followers = [];
     private long _round;
 
     /// <summary>
-    /// Creates the followers' progress at once and not by a message, because a proposal may already be waiting in the mailbox.
+    /// Initializes the leader state synchronously, because a proposal may already be waiting in the mailbox.
     /// </summary>
     private void StartLeadership()
     {
@@ -21,7 +21,7 @@ internal sealed partial class RaftCore
         _heartbeatDeadline = _now + _options.Heartbeat;
         _quorumDeadline = _now + _options.ElectionTimeout;
 
-        // Raft §8: appends a no-op of its own term to commit earlier entries. The first leader appends the configuration instead.
+        // Raft §8: append a no-op in the new term to commit earlier entries. The first leader appends the configuration instead.
         if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
         else AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
     }
@@ -52,7 +52,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        // Entries stay in the log when their clients give up. Limit them while nothing can be committed.
+        // Entries stay in the log even if their clients give up, so the log would grow without bound while nothing can be committed.
         if (_log.SizeBetween(CommitIndex, _log.LastIndex) > _options.UncommittedSizeBytes)
         {
             _effects.Refused.Add(new(propose.RequestId, IsOverloaded: true));
@@ -83,7 +83,7 @@ internal sealed partial class RaftCore
         if (IsOfAnotherFounding(heartbeat.Founding)) return;
         if (heartbeat.Term < Term)
         {
-            // Answer a leader with a stale term. Otherwise it would not learn that it was replaced.
+            // Reply with the current term, so that the stale leader steps down.
             AnswerHeartbeat(heartbeat, round: 0);
             return;
         }
@@ -91,13 +91,16 @@ internal sealed partial class RaftCore
         Follow(heartbeat.Term, heartbeat.From);
         _session = heartbeat.Session;
 
-        // Commit only entries that an AppendEntries of this leader has verified. Others may conflict with the leader's log (row RP-9).
+        // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log (row RP-9).
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
         AnswerHeartbeat(heartbeat, heartbeat.Round);
     }
 
     private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>
-        Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote) { Session = heartbeat.Session });
+        Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote)
+        {
+            Session = heartbeat.Session,
+        });
 
     private void OnHeartbeatReply(HeartbeatReply reply)
     {
@@ -108,7 +111,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the progress of the follower that sent an answer, or null if the answer does not belong to this leader's term.
+    /// Records a reply and returns the sender's progress. Returns null if the reply is stale or this node is no longer the leader.
     /// </summary>
     private Progress? FindFollower(RaftMessage reply, bool canVote, long session)
     {
@@ -127,9 +130,10 @@ internal sealed partial class RaftCore
         follower.CanVote = canVote;
         follower.LastHeard = _now;
 
-        // A member that was removed and added again with the same data directory still knows its votes. It only introduces itself to send
-        // its name.
-        if (canVote && _memberships.Latest.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 }) Bind(reply.From, reply.Incarnation, null);
+        // A member that was removed and re-added with the same data directory still remembers its votes. Its introduction would only
+        // supply its name, so bind it immediately if the name is already known.
+        if (canVote && _memberships.Latest.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 })
+            Bind(reply.From, reply.Incarnation, null);
         return follower;
     }
 
@@ -155,16 +159,16 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether this node leads, and each other voter has the log, has answered within an election timeout, and counts for quorums. Only then
-    /// can one of them lose its disk without a risk.
+    /// Whether this node is the leader and every other voter has caught up, has replied within an election timeout, and counts for
+    /// quorums. Only then can the cluster safely tolerate the loss of a voter's disk.
     /// </summary>
     public bool HearsAllVoters(TimeSpan now) => Role == Role.Leader && OtherVoters().All(id =>
         FollowerOf(id) is { } follower && Counts(follower) && now - follower.LastHeard < _options.ElectionTimeout
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
     /// <summary>
-    /// Whether a follower's answers count for a quorum. They count only if the log binds it to its data directory, and if it knows that
-    /// this entry is committed. The entry was committed without its help.
+    /// A follower's replies count for a quorum only if the log binds its current incarnation and the follower knows that the binding is
+    /// committed. A follower therefore never helps commit its own binding.
     /// </summary>
     private bool Counts(Progress follower) =>
         follower.CanVote && follower.Incarnation == _memberships.Latest.BindingOf(follower.Id);

@@ -10,7 +10,7 @@ namespace ActorQuorum.Core.Raft;
 /// </content>
 internal sealed partial class RaftCore
 {
-    /// <summary>How long a leader tells a removed member about its removal, in election timeouts.</summary>
+    /// <summary>How long a leader tries to notify a member of its removal, in election timeouts.</summary>
     private const int RemovalNoticeTimeouts = 10;
 
     private TimeSpan _ledSince;
@@ -22,8 +22,8 @@ internal sealed partial class RaftCore
     private bool IsSettled => _memberships.LatestIndex <= CommitIndex && !_memberships.Latest.IsJoint;
 
     /// <summary>
-    /// Raft §6, with the correction of 2015 to dissertation §4.1: a leader must commit an entry of its own term before it changes the
-    /// membership. Otherwise two successive leaders could make changes without knowing of each other's.
+    /// Raft §6 and the 2015 correction to dissertation §4.1: a leader must commit an entry in its own term before it changes the
+    /// membership. Otherwise two successive leaders could make conflicting changes.
     /// </summary>
     private bool HasCommittedInTerm => _log.TermAt(CommitIndex) == Term;
 
@@ -43,7 +43,7 @@ internal sealed partial class RaftCore
 
         if (!IsSettled || _changeRequest is not null)
         {
-            RefuseChange(request, MembershipRefusal.ChangeInProgress, "another change of the members is in progress");
+            RefuseChange(request, MembershipRefusal.ChangeInProgress, "another membership change is in progress");
             return;
         }
 
@@ -54,8 +54,8 @@ internal sealed partial class RaftCore
             return;
         }
 
-        // A leader that removes itself first hands over its leadership, so that the cluster always has a leader. The next leader then gets
-        // the request.
+        // A leader hands over before it is removed, so that the cluster is not left without a leader.
+        // The request is then retried on the new leader.
         if (!next.Voters.Any(voter => voter.Id == Self)) HandOverBefore(request, next);
         else BeginChange(request.RequestId, next);
     }
@@ -71,7 +71,7 @@ internal sealed partial class RaftCore
         if (_now - _ledSince < _options.ElectionTimeout) return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
         if (IsJustAwake) return new(null, MembershipRefusal.NotReady, "the leader was paused");
         return new(
-            null, MembershipRefusal.NoMajority, "no majority of the new voters answers, so the change could never be completed");
+            null, MembershipRefusal.NoMajority, "the leader cannot reach a majority of the new voters, so the change could never complete");
     }
 
     private void HandOverBefore(ChangeMembers request, Membership next)
@@ -82,7 +82,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Continues a change that removes this leader, if no successor took over in time. It stays the leader until the change is committed.
+    /// Resumes this leader's own removal if no successor took over in time. The node remains the leader until the change is committed.
     /// </summary>
     private void ResumeHeldChange()
     {
@@ -115,8 +115,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §6: when C_old,new is committed, the leader appends C_new, even if another leader began the change. If C_new does not contain
-    /// the leader, it steps down when C_new is committed. Then the caller gets its answer.
+    /// Raft §6: once C_old,new is committed, the leader appends C_new, even if a previous leader began the change. Once C_new is
+    /// committed, the leader answers the caller, and steps down if it is not part of C_new.
     /// </summary>
     private void AdvanceMembership()
     {
@@ -141,7 +141,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Sends the last messages of a removed leader: the commit index to all, and to the best successor a request to start an election.
+    /// Steps down after this leader's removal. It first broadcasts the commit index and asks the best successor to start an election.
     /// </summary>
     private void LeaveCluster()
     {
@@ -152,14 +152,18 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Answers the waiting changes when the leader loses its leadership. The outcome of a change in progress is unknown. A deferred change
+    /// Fails the pending changes when leadership is lost. The outcome of a change in progress is unknown, whereas a deferred change
     /// was never started.
     /// </summary>
     private void RefuseChanges()
     {
         if (_heldChange is { } held) RefuseChange(held, MembershipRefusal.NotLeader, "this member has handed over its leadership");
         if (_changeRequest is { } requestId)
-            _effects.ChangesRefused.Add(new(requestId, MembershipRefusal.OutcomeUnknown, "the leader lost its leadership while it changed the members"));
+        {
+            _effects.ChangesRefused.Add(
+                new(requestId, MembershipRefusal.OutcomeUnknown, "the leader lost its leadership during the membership change"));
+        }
+
         _heldChange = null;
         _changeRequest = null;
     }
@@ -168,8 +172,8 @@ internal sealed partial class RaftCore
         _effects.ChangesRefused.Add(new(request.RequestId, refusal, text));
 
     /// <summary>
-    /// Creates and removes progress to match the configuration. A removed member stays for a while to learn of its removal. Otherwise it
-    /// would start elections against a leader that it no longer hears.
+    /// Updates the list of followers to match the configuration. A removed member is kept for a while, so that it learns of its removal.
+    /// Otherwise it would stop receiving heartbeats and start elections.
     /// </summary>
     private void FollowConfiguration()
     {
@@ -193,7 +197,7 @@ internal sealed partial class RaftCore
             ? known
             : new(member.Id, member.Session, _log.LastIndex + 1, _now) { Contact = member.Contact };
 
-    /// <summary>Removes the progress of a removed member when it knows that its removal is committed, or when it does not answer.</summary>
+    /// <summary>Stops tracking a removed member once it has the committed entry that removes it, or once its deadline passes.</summary>
     private void RemoveDeparted()
     {
         foreach (var follower in _followers)
@@ -206,7 +210,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether a majority of the new voters answers and counts for quorums. Otherwise the joint configuration could never be left.
+    /// Whether a quorum of the new configuration is reachable and able to vote. Otherwise the cluster could never leave joint consensus.
     /// </summary>
     private bool HasHealthyMajority(Membership next) =>
         next.IsQuorum(id => id == Self || (FollowerOf(id) is { } follower && Counts(follower) && IsReachable(follower)));
@@ -214,15 +218,14 @@ internal sealed partial class RaftCore
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 
     /// <summary>
-    /// Whether this node can start an election. A learner or a removed member cannot. A member that is only missing in an uncommitted
-    /// configuration can, because it may be the only one that can complete the change (dissertation §4.2.2).
+    /// Learners and removed members cannot start an election. A voter whose removal is not committed yet still can, because it may be
+    /// the only node able to complete the change (dissertation §4.2.2).
     /// </summary>
     private bool CanCampaign =>
         _installing is null && !IsSuperseded && (_memberships.Latest.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
 
     private bool IsMember(MemberId id) => _memberships.Latest.Find(id) is not null;
 
-    /// <summary>Returns the members that this node sends to, in ascending order.</summary>
     private IEnumerable<MemberId> Others()
     {
         foreach (var member in _memberships.Latest.Members)
@@ -230,7 +233,6 @@ internal sealed partial class RaftCore
                 yield return member.Id;
     }
 
-    /// <summary>Returns the voters that a candidate asks, in ascending order.</summary>
     private IEnumerable<MemberId> OtherVoters()
     {
         foreach (var member in _memberships.Latest.Members)
@@ -245,13 +247,16 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers)
             if (follower.RemovalIndex > 0)
                 departing++;
-        if (_reportedConfiguration is { } told && told.Latest == latest && told.IsCommitted == isCommitted && told.Departing.Length == departing) return;
+        if (_reportedConfiguration is { } told
+            && told.Latest == latest && told.IsCommitted == isCommitted && told.Departing.Length == departing) return;
         ImmutableArray<ClusterMember> leaving = departing == 0
             ? []
-            : [.. _followers.Where(follower => follower.RemovalIndex > 0).Select(follower => new ClusterMember(follower.Id, follower.Incarnation)
-            {
-                Session = follower.Session, Contact = follower.Contact,
-            })];
+            : [.. _followers
+                .Where(follower => follower.RemovalIndex > 0)
+                .Select(follower => new ClusterMember(follower.Id, follower.Incarnation)
+                {
+                    Session = follower.Session, Contact = follower.Contact,
+                })];
         _effects.Configuration = _reportedConfiguration = new(latest, isCommitted, leaving);
     }
 }

@@ -4,16 +4,16 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Promotes new members when they have caught up (Raft §6, dissertation §4.2.1). The configuration contains the pending promotion and how
-/// long to wait for it. After a change of leader, the time starts again. That delays nothing else, so a new member that never starts does
-/// no harm.
+/// Promotes new members once they have caught up (Raft §6, dissertation §4.2.1). The configuration records each pending promotion and
+/// its timeout, which restarts when the leader changes. A pending promotion does not block other changes, so a new member that never
+/// starts is harmless.
 /// </content>
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<long, TimeSpan> _waitingSince = [];
 
     /// <summary>
-    /// Promotes members that were added together, when all of them have caught up. Cancels the promotion after its time is over.
+    /// Promotes members that were added together once all of them have caught up. Cancels the promotion when its timeout expires.
     /// </summary>
     private void AdvancePromotions()
     {
@@ -41,11 +41,11 @@ internal sealed partial class RaftCore
     }
 
     private void GiveUpPromotion(long session) =>
-        AppendConfiguration(_memberships.Latest.Select(member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));
+        AppendConfiguration(_memberships.Latest.Select(
+            member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));
 
     /// <summary>
-    /// Whether a learner would not delay the others as a voter: it answers, its data directory is bound and proven, and its last round was
-    /// short.
+    /// Whether a learner can become a voter without delaying commits: it is reachable, bound and proven, and keeps up with the log.
     /// </summary>
     private bool IsCaughtUp(MemberId id) =>
         FollowerOf(id) is { } follower && Counts(follower) && IsReachable(follower)
@@ -56,9 +56,9 @@ internal sealed partial class RaftCore
         foreach (var id in learners)
         {
             if (IsCaughtUp(id)) continue;
-            var state = FollowerOf(id) is not { Incarnation: > 0 } follower ? "was never heard"
+            var state = FollowerOf(id) is not { Incarnation: > 0 } follower ? "has never responded"
                 : !IsReachable(follower) ? "does not answer"
-                : $"has the log up to {follower.MatchIndex} of {_log.LastIndex}";
+                : $"has only {follower.MatchIndex} of {_log.LastIndex} log entries";
             return new(null, MembershipRefusal.LearnerNotReady, $"the learner {id} cannot become a voter yet: it {state}");
         }
 

@@ -12,7 +12,10 @@ internal sealed partial class RaftCore
     private TimeSpan _readRoundAt;
     private bool _isReadUrgent;
 
-    /// <summary>Starts a round of heartbeats for reads. A read that can wait starts one only if none was started for a while.</summary>
+    /// <summary>
+    /// Queues a read for the next heartbeat round. A read that can wait triggers a round only if no read round has started within the
+    /// last heartbeat interval.
+    /// </summary>
     private void OnRead(Read read)
     {
         if (Role != Role.Leader)
@@ -26,8 +29,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §8: a leader knows the committed entries only after it has committed an entry of its own term. Then a round of heartbeats that
-    /// is sent after the reads arrived must confirm that it is still the leader. Reads that arrive during a round share the next one.
+    /// Raft §8: a leader knows the commit index only after it has committed an entry in its own term. It must also confirm its
+    /// leadership with heartbeats sent after the reads arrived. Reads that arrive during a round are batched into the next round.
     /// </summary>
     private void BeginReadRound()
     {

@@ -11,7 +11,7 @@ internal sealed partial class RaftCore
     private long _acknowledgeTerm;
     private long _session;
 
-    /// <summary>Sends one AppendEntries per follower and turn, or more if a follower is behind and its window allows it.</summary>
+    /// <summary>Sends each follower one AppendEntries per turn, or more if the follower is behind and its window has room.</summary>
     private void SendAppends()
     {
         foreach (var follower in _followers)
@@ -29,7 +29,9 @@ internal sealed partial class RaftCore
                 continue;
             }
 
-            while (follower.NextIndex <= _log.LastIndex && follower.UnderWay < _options.AppendWindow && AppendRoom(follower) is > 0 and var sizeBytes)
+            while (follower.NextIndex <= _log.LastIndex
+                && follower.UnderWay < _options.AppendWindow
+                && AppendRoom(follower) is > 0 and var sizeBytes)
             {
                 var entries = _log.Slice(follower.NextIndex, _log.LastIndex, sizeBytes);
                 SendAppend(follower, entries);
@@ -39,8 +41,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Sends one message at a time until the matching position is known. It has no entries while the follower is silent or installs a
-    /// snapshot.
+    /// Sends a single AppendEntries to find where the logs match. The probe is empty if the follower is unreachable or may still be
+    /// installing a snapshot.
     /// </summary>
     private void Probe(Progress follower)
     {
@@ -67,7 +69,7 @@ internal sealed partial class RaftCore
         if (IsOfAnotherFounding(append.Founding)) return;
         if (append.Term < Term)
         {
-            // Raft §5.1: refuse a stale term. The answer tells that leader the current term.
+            // Raft §5.1: reject a stale term. The reply carries the current term, so the sender steps down.
             RefuseAppend(append);
             return;
         }
@@ -75,7 +77,7 @@ internal sealed partial class RaftCore
         Follow(append.Term, append.From);
         _session = append.Session;
 
-        // A snapshot will replace the log, so an answer would soon be wrong. The leader asks again.
+        // A snapshot is about to replace the log, which would invalidate any reply. The leader will retry.
         if (_installing is not null) return;
         if (!_log.Matches(append.PreviousIndex, append.PreviousTerm))
         {
@@ -84,7 +86,7 @@ internal sealed partial class RaftCore
         }
 
         AppendFromLeader(append.Entries);
-        // Entries that are already in a snapshot are committed, so the leader has the same ones.
+        // Entries covered by a snapshot are committed, so they match the leader's log.
         var last = Math.Max(append.PreviousIndex + append.Entries.Length, _log.BaseIndex);
         _verifiedIndex = Math.Max(_verifiedIndex, last);
         _acknowledgeTo = append.From;
@@ -95,7 +97,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §5.3: removes an entry that conflicts (same index, other term) and all that follow it. Matching entries stay.
+    /// Raft §5.3: removes a conflicting entry (same index, different term) and all that follow it. Matching entries are kept.
     /// </summary>
     private void AppendFromLeader(ImmutableArray<Entry> entries)
     {
@@ -110,7 +112,9 @@ internal sealed partial class RaftCore
 
     private void Truncate(long index)
     {
-        Invariant.Check(index > CommitIndex, $"the committed entry {index} of term {_log.TermAt(index)} would be truncated; the commit index is {CommitIndex}");
+        Invariant.Check(
+            index > CommitIndex,
+            $"the committed entry {index} of term {_log.TermAt(index)} would be truncated; the commit index is {CommitIndex}");
         _log.TruncateFrom(index);
         _memberships.TruncatedFrom(index);
         _verifiedIndex = Math.Min(_verifiedIndex, index - 1);
@@ -154,7 +158,9 @@ internal sealed partial class RaftCore
         if (FindFollower(reply, reply.CanVote, reply.Session) is not { } follower) return;
         if (reply.IsSuccess)
         {
-            Invariant.Check(reply.MatchIndex <= _log.LastIndex, $"{reply.From} acknowledges entry {reply.MatchIndex}, but the log ends at {_log.LastIndex}");
+            Invariant.Check(
+                reply.MatchIndex <= _log.LastIndex,
+                $"{reply.From} acknowledges entry {reply.MatchIndex}, but the log ends at {_log.LastIndex}");
             follower.Matched(reply.MatchIndex, _log.LastIndex, _now);
             ReportCaughtUp(follower);
             CheckTransfer();
@@ -174,8 +180,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Probes a follower that answers heartbeats but makes no progress, because it may have missed a message. A follower that has
-    /// everything is probed too. After a restart it accepts no commit index from heartbeats until an AppendEntries has verified its log.
+    /// Probes a follower that answers heartbeats but makes no progress, because it may have missed a message. Up-to-date followers are
+    /// probed too, because a restarted follower ignores the commit index in heartbeats until an AppendEntries has verified its log.
     /// </summary>
     private void RetryAppend(Progress follower)
     {
@@ -189,7 +195,8 @@ internal sealed partial class RaftCore
         }
         else if (!NeedsSnapshot(follower) && _now - follower.LastAdvance >= _options.ElectionTimeout)
         {
-            // Send an empty message after all sent entries. A slow disk delays the answer, but a gap is refused at once.
+            // Send an empty AppendEntries that follows the last sent entry. A follower that missed entries rejects it immediately,
+            // whereas a follower with a slow disk just replies late.
             follower.LastAdvance = _now;
             SendAppend(follower, []);
         }
@@ -200,13 +207,13 @@ internal sealed partial class RaftCore
         if (Role != Role.Leader || FollowerOf(unreachable.Peer) is not { } follower) return;
         if (follower.IsSnapshotting)
         {
-            // While a snapshot is being sent, its sender reports a failure.
+            // If the transfer is still in progress, the snapshot sender reports the failure.
             if (follower.IsSnapshotSent) follower.EndSnapshot(_now);
             return;
         }
 
-        // Unanswered messages may be lost. After a change of leader, a follower without an acknowledgement may still have nearly all
-        // entries, so probe it before sending a snapshot.
+        // In-flight messages may have been lost. A follower that has not acknowledged anything to this leader may still have almost all
+        // entries, so probe it before falling back to a snapshot.
         var known = follower.MatchIndex + 1;
         follower.BackOff(known > _log.BaseIndex ? known : follower.NextIndex);
         follower.IsProbeOut = true;

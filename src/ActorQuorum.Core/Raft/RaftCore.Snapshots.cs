@@ -8,22 +8,24 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     /// <summary>
-    /// How long a leader waits for the installation of a snapshot before it probes the follower, in election timeouts. A follower that is
-    /// still installing does not answer. One that has restarted refuses, and gets another snapshot.
+    /// How long a leader waits for a snapshot to be installed before it probes the follower, in election timeouts. A follower that is
+    /// still installing ignores the probe. A follower that has restarted rejects it and is sent another snapshot.
     /// </summary>
     private const int InstallTimeouts = 10;
 
-    /// <summary>The pause after a failed snapshot doubles at most this often, to sixteen election timeouts.</summary>
+    /// <summary>Caps the exponential backoff after failed snapshots at sixteen election timeouts.</summary>
     private const int PauseDoublings = 4;
 
     private long _snapshotIndex;
     private SnapshotMetadata? _installing;
 
-    /// <summary>Takes over the state on disk. The node may have died after it stored a snapshot and before it changed the log.</summary>
+    /// <summary>Reconciles the log with the snapshot. The node may have crashed between storing a snapshot and updating the log.</summary>
     private void StartBehindSnapshot(DurableState durable)
     {
         var metadata = durable.Snapshot;
-        Invariant.Check(metadata.Index >= _log.BaseIndex, $"the log starts after entry {_log.BaseIndex}, but the snapshot ends at entry {metadata.Index}");
+        Invariant.Check(
+            metadata.Index >= _log.BaseIndex,
+            $"the log starts after entry {_log.BaseIndex}, but the snapshot ends at entry {metadata.Index}");
         if (!_log.Matches(metadata.Index, metadata.Term)) _log.Reset(metadata.Index, metadata.Term);
         if (metadata.Index > 0) _memberships.Restart(metadata);
         for (var index = Math.Max(metadata.Index, _log.BaseIndex) + 1; index <= _log.LastIndex; index++) _memberships.Appended(_log[index]);
@@ -38,8 +40,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Removes entries that are in the snapshot. It keeps some for slow followers, and more for a follower that is receiving a snapshot or
-    /// has just installed one. Without them, that follower would need another snapshot at once. Both are limited in number and size.
+    /// Removes entries covered by the snapshot, except for a tail kept for slow followers. The tail is longer while a follower is
+    /// receiving a snapshot or catching up afterwards, because that follower would otherwise need another snapshot immediately.
+    /// In both cases, the tail is limited by entry count and size.
     /// </summary>
     private void Compact()
     {
@@ -54,17 +57,15 @@ internal sealed partial class RaftCore
         _memberships.CompactedTo(index);
     }
 
-    /// <summary>Returns the lowest base that keeps both limits.</summary>
-    private long MinIndexWithin(long entries, long sizeBytes) => Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
+    /// <summary>Returns the lowest base index that satisfies both limits.</summary>
+    private long MinIndexWithin(long entries, long sizeBytes) =>
+        Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 
     private bool IsHeldFor(Progress follower) => follower.IsSnapshotting || (follower.IsCatchingUp && IsReachable(follower));
 
-    /// <summary>Whether the entry before the next one to send was removed. Then the follower needs a snapshot.</summary>
     private bool NeedsSnapshot(Progress follower) => follower.NextIndex <= _log.BaseIndex;
 
-    /// <summary>
-    /// Requests a snapshot for a follower. A silent follower gets none, because reading it from the disk would be wasted work.
-    /// </summary>
+    /// <summary>Skips unreachable followers, because reading the snapshot from disk would be wasted work.</summary>
     private void RequestSnapshot(Progress follower)
     {
         if (follower.Incarnation == 0 || !IsReachable(follower) || _now < follower.SnapshotPause) return;
@@ -73,7 +74,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Waits for the installation. The follower then acknowledges the last index of the snapshot. Heartbeats continue in the meantime.
+    /// Starts waiting for the follower to install the snapshot and acknowledge its last index. Heartbeats continue in the meantime.
     /// </summary>
     private void OnSnapshotSent(SnapshotSent sent)
     {
@@ -82,7 +83,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Waits before the next attempt, twice as long after each failure. For example, a follower with a full disk refuses every snapshot.
+    /// Backs off exponentially, because the failure may persist. For example, a follower with a full disk rejects every snapshot.
     /// </summary>
     private void OnSnapshotFailed(SnapshotFailed failed)
     {
@@ -93,7 +94,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Notes when a follower has caught up after a snapshot. Installing it is not enough, because later entries are still missing.
+    /// Marks a follower as caught up once it has installed the snapshot and has also received the entries that follow it.
     /// </summary>
     private void ReportCaughtUp(Progress follower)
     {
@@ -109,7 +110,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Handles a snapshot from the leader (Raft §7, figure 13). If its last entry is already committed or in the log, the snapshot is only
-    /// acknowledged, and the log stays.
+    /// acknowledged, and the log is kept.
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Handles deadlines. They are compared with the time in each input.</content>
+/// <content>The core has no clock, so timers are deadlines that are checked on each tick.</content>
 internal sealed partial class RaftCore
 {
     private TimeSpan _electionDeadline;
@@ -11,10 +11,10 @@ internal sealed partial class RaftCore
     private TimeSpan _nextGrace;
     private bool _wasLastTickLate;
 
-    /// <summary>A tick that is later than this means that the process was paused.</summary>
+    /// <summary>A longer gap between two ticks means that the process was paused.</summary>
     private TimeSpan PauseTolerance => _options.ElectionTimeout / 2;
 
-    /// <summary>Whether answers of other members can be missing because this process was paused.</summary>
+    /// <summary>Whether this process was paused so recently that replies from other members may still be unread.</summary>
     private bool IsJustAwake => _now < _graceEnd || _now - _lastTick > PauseTolerance;
 
     private void OnTick()
@@ -37,8 +37,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Sets the next heartbeat relative to the time when this one was due. Otherwise each interval would be up to one tick too long. This
-    /// heartbeat also confirms the reads that could wait for it.
+    /// Sends a heartbeat, which also confirms any waiting reads. The next heartbeat is scheduled from the previous deadline rather than
+    /// from the current time. Otherwise each interval would be up to one tick too long.
     /// </summary>
     private void ScheduleNextHeartbeat()
     {
@@ -54,9 +54,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Extends the deadlines after the process was paused. It has not read the messages of that time yet, so it must neither start an
-    /// election nor step down. Several late ticks in a row, or short pauses in quick succession, are a slow process. If they
-    /// were always forgiven, the node would never elect or step down.
+    /// Grants a grace period after the process was paused. The node has not read the messages that arrived during the pause, so it
+    /// must not start an election or step down yet. Consecutive late ticks or frequent pauses indicate a slow process and get no
+    /// extension. Otherwise a slow node would never start an election or step down.
     /// </summary>
     private void ExtendDeadlinesAfterPause()
     {
@@ -78,7 +78,7 @@ internal sealed partial class RaftCore
     {
         ResetElectionDeadline();
 
-        // While the new term is not durable yet, nobody was asked for a vote. Another election would only add work for a slow disk.
+        // Vote requests are not sent until the new term is durable. Starting another election before then would only burden a slow disk.
         if (CanVote && IsStateDurable && CanCampaign) BeginPreVote();
         else if (!CanVote || !CanCampaign) ForgetLeader();
     }

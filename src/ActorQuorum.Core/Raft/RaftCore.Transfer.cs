@@ -5,7 +5,7 @@ namespace ActorQuorum.Core.Raft;
 /// <content>Leadership transfer: dissertation §3.10.</content>
 internal sealed partial class RaftCore
 {
-    /// <summary>How long the disk can be silent before a leader assumes that it hangs, in election timeouts.</summary>
+    /// <summary>How long a leader waits for a write to complete before it considers its disk hung, in election timeouts.</summary>
     private const int HungDiskTimeouts = 5;
 
     private MemberId _transferTo;
@@ -39,8 +39,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Hands over the leadership if the disk hangs. Heartbeats never touch the disk, so such a leader would keep its quorum but apply
-    /// nothing. This is an extension of the paper.
+    /// Hands over leadership if the disk hangs. Heartbeats never touch the disk, so the leader would otherwise keep its quorum without
+    /// applying anything. This check is not part of the Raft paper.
     /// </summary>
     private void CheckDisk()
     {

@@ -4,9 +4,9 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// One member of a Raft group as pure code. <see cref="Step"/> takes inputs, <see cref="EndTurn"/> returns the effects, and there are no
-/// other side effects. A turn is any number of steps followed by one <see cref="EndTurn"/>. The class is not thread-safe. The same inputs
-/// always give the same effects. Each rule of the paper has its own file. This one has the state, the inputs and the outputs.
+/// One member of a Raft group, as a deterministic state machine without I/O. <see cref="Step"/> takes inputs, and <see cref="EndTurn"/>
+/// returns their effects. A turn is any number of steps followed by one <see cref="EndTurn"/>. The class is not thread-safe.
+/// This file contains the state, inputs and outputs. Each part of the algorithm has its own file.
 /// </summary>
 internal sealed partial class RaftCore
 {
@@ -48,13 +48,11 @@ internal sealed partial class RaftCore
 
     public long Term => _state.Term;
 
-    /// <summary>The member that got this node's vote in the current term.</summary>
     public MemberId Vote => _state.Vote;
 
     /// <summary>The known leader of the current term.</summary>
     public MemberId Leader { get; private set; }
 
-    /// <summary>The last entry known to be committed.</summary>
     public long CommitIndex { get; private set; }
 
     public long AppliedIndex { get; private set; }
@@ -73,7 +71,6 @@ internal sealed partial class RaftCore
     /// <summary>The index of the latest configuration; zero for the founding one.</summary>
     public long MembershipIndex => _memberships.LatestIndex;
 
-    /// <summary>Observes each step and turn; null in production.</summary>
     public ICoreWatcher? Watcher { get; set; }
 
     public IReadOnlyList<Progress> Followers => _followers;
@@ -126,7 +123,7 @@ internal sealed partial class RaftCore
 
     private void OnMessage(RaftMessage message)
     {
-        // Raft §6: answer every sender, because it can belong to a configuration that this node does not know yet.
+        // Raft §6: accept any sender, because it may belong to a configuration that this node has not seen yet.
         if (message.Group != _options.Group || message.To != Self) return;
         switch (message)
         {
@@ -161,8 +158,8 @@ internal sealed partial class RaftCore
     private void SendOnceDurable(RaftMessage message) => _onceDurable.Add(message);
 
     /// <summary>
-    /// Collects the work for the disk. A message must wait until its term and the vote in that term are durable. So all messages wait while the
-    /// state is being written. Otherwise, only acknowledgements of entries that are not durable yet must wait.
+    /// Builds this turn's storage request. No message may be sent before the term and vote are durable, so all messages are held back
+    /// while the hard state is being written. At other times, only acknowledgements of non-durable entries are held back.
     /// </summary>
     private void CollectPersist()
     {
@@ -199,13 +196,15 @@ internal sealed partial class RaftCore
 
     private void OnApplied(Applied applied)
     {
-        Invariant.Check(applied.Index <= _handedToApply, $"entry {applied.Index} was applied, but only entries up to {_handedToApply} were handed over");
+        Invariant.Check(
+            applied.Index <= _handedToApply,
+            $"entry {applied.Index} was applied, but only entries up to {_handedToApply} were passed to the state machine");
         AppliedIndex = Math.Max(AppliedIndex, applied.Index);
     }
 
     /// <summary>
-    /// Returns entries to apply. They must be committed and durable on this node. The number of entries ahead of the state machine is
-    /// limited. None are returned while a snapshot replaces the state.
+    /// Collects the entries that are committed and locally durable, up to the apply window. Nothing is applied while a snapshot is
+    /// being installed.
     /// </summary>
     private void CollectApply()
     {

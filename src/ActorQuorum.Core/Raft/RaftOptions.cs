@@ -16,7 +16,7 @@ internal sealed record RaftOptions
     public required ImmutableArray<MemberId> Members { get; init; }
 
     /// <summary>
-    /// Whether this member joins an existing cluster. Then it never founds one, and learns the members only from the log or a snapshot.
+    /// Whether this member joins an existing cluster instead of founding one. It learns the members only from the log or a snapshot.
     /// </summary>
     public bool IsJoining { get; init; }
 
@@ -24,52 +24,52 @@ internal sealed record RaftOptions
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 
     /// <summary>
-    /// The names and addresses of the founding members, from the configuration. They are written into the log if it does not have them.
+    /// The founders' names and addresses from the configuration file. The leader adds them to the log if they are missing.
     /// </summary>
     public ImmutableArray<Newcomer> Contacts { get; init; } = [];
 
-    /// <summary>The time between two heartbeats of the leader.</summary>
+    /// <summary>The interval between the leader's heartbeats.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The shortest election deadline. The longest is twice this value (Raft §5.2).</summary>
+    /// <summary>The minimum election timeout. The actual timeout is random, up to twice this value (Raft §5.2).</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(300);
 
     /// <summary>The seed for random election deadlines.</summary>
     public ulong Seed { get; init; }
 
-    /// <summary>The largest total size of entries in one AppendEntries. One entry is always allowed.</summary>
+    /// <summary>The maximum total size of entries in one AppendEntries. One entry is always allowed.</summary>
     public int AppendSizeBytes { get; init; } = 1 << 20;
 
-    /// <summary>The largest number of AppendEntries to a follower without an answer.</summary>
+    /// <summary>The maximum number of in-flight AppendEntries per follower.</summary>
     public int AppendWindow { get; init; } = 64;
 
     /// <summary>
-    /// The largest number of committed bytes per second for all followers that are behind, while the cluster does not need them for a
-    /// quorum. If the log grows fast, the limit is twice its growth.
+    /// The maximum combined rate, in bytes per second, at which lagging followers receive committed entries. Followers needed for a
+    /// quorum are exempt. If the log grows quickly, the limit rises to twice its growth rate.
     /// </summary>
     public long CatchUpRateBytes { get; init; } = 8L << 20;
 
-    /// <summary>The largest total size of entries in one AppendEntries to such a follower.</summary>
+    /// <summary>The maximum total size of entries in one AppendEntries to a rate-limited follower.</summary>
     public int CatchUpPieceBytes { get; init; } = 128 << 10;
 
-    /// <summary>The largest number of entries that wait in the state machine.</summary>
+    /// <summary>The maximum number of entries passed to the state machine but not applied yet.</summary>
     public int ApplyWindow { get; init; } = 8192;
 
-    /// <summary>The largest total size of uncommitted entries in a leader's log. Further proposals are refused.</summary>
+    /// <summary>The maximum total size of uncommitted entries in a leader's log. Further proposals are refused.</summary>
     public long UncommittedSizeBytes { get; init; } = 1L << 30;
 
-    /// <summary>The number of entries kept before a snapshot, so that followers that are slightly behind need no snapshot.</summary>
+    /// <summary>The number of entries that compaction retains, so that followers that are slightly behind need no snapshot.</summary>
     public long TrailingEntries { get; init; } = 10_000;
 
-    /// <summary>The largest total size of these entries.</summary>
+    /// <summary>The size limit for <see cref="TrailingEntries"/>.</summary>
     public long TrailingSizeBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The largest number of entries kept before a snapshot while a follower receives one, or catches up after it. If the follower needs
-    /// more, it gets another snapshot.
+    /// The maximum number of entries that compaction retains for a follower that is receiving a snapshot or catching up afterwards.
+    /// A follower that falls further behind is sent another snapshot.
     /// </summary>
     public long HeldEntries { get; init; } = 2_000_000;
 
-    /// <summary>The largest total size of these entries.</summary>
+    /// <summary>The size limit for <see cref="HeldEntries"/>.</summary>
     public long HeldSizeBytes { get; init; } = 1L << 30;
 }

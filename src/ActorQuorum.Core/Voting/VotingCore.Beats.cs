@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-2: sends this node's vote to every peer, once per heartbeat and at once after a change. A beat from the master is answered at
-/// once, which renews its lease within one round trip. That answer replaces the next beat.
+/// Row QC-2: sends this node's vote to every peer in each heartbeat interval and after any change. A beat from the master is answered
+/// immediately, so the master renews its lease within one round trip. The reply takes the place of the next regular beat.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -18,16 +18,16 @@ internal sealed partial class VotingCore
     private long _sequence;
 
     /// <summary>
-    /// Collects several quick changes into one beat. The end of a mastership is sent at once, because others wait for it.
+    /// Coalesces rapid changes into one beat. Becoming master or resigning bypasses this delay, because other nodes are waiting for it.
     /// </summary>
     private TimeSpan MinPause => _options.Heartbeat / 4;
 
     private AnnouncedState CurrentAnnouncement => new(AnnouncedClaim, AnnouncedStamp, _vote, AnnouncedJoining, _participation);
 
-    /// <summary>The stamp of the roster to announce; none while the formation cannot be announced yet.</summary>
+    /// <summary>The roster stamp to announce. It is empty after a switch of formations until the new epoch is durable.</summary>
     private RosterStamp AnnouncedStamp => AnnouncedClaim.Epoch.Formation == _epoch.Formation ? _roster.Stamp : default;
 
-    /// <summary>The formation that this node asks to join. It keeps asking while its acceptance is being stored.</summary>
+    /// <summary>The formation that this node asks to join. Once admitted, the node keeps asking until the new epoch is durable.</summary>
     private FormationId AnnouncedJoining => AnnouncedClaim.Epoch.Formation == _epoch.Formation ? _joining : _epoch.Formation;
 
     private void OnBeat(Peer peer, Beat beat)
@@ -48,7 +48,7 @@ internal sealed partial class VotingCore
     private bool SwitchesFormation(Peer peer, Beat beat) =>
         HasFormation && peer.Formation == _epoch.Formation && !beat.Epoch.IsNone && beat.Epoch.Formation != _epoch.Formation;
 
-    /// <summary>Notes a message from this peer. Returns false if a later message arrived before.</summary>
+    /// <summary>Returns false if the message is a duplicate or arrived out of order.</summary>
     private bool TryRecordMessage(Peer peer, long sequence, TimeSpan sentAt)
     {
         if (sequence <= peer.LastSequence) return false;
@@ -58,7 +58,7 @@ internal sealed partial class VotingCore
         return true;
     }
 
-    /// <summary>Sends changes at once, and everything else once per heartbeat. Called once per turn.</summary>
+    /// <summary>Sends beats if the announced state has changed or a heartbeat is due. Called once per turn.</summary>
     private void SendBeats()
     {
         if (_leaving is not null || _isStopped) return;
@@ -94,6 +94,7 @@ internal sealed partial class VotingCore
     /// <summary>The current time, but never zero, because zero means "none" in a message.</summary>
     private TimeSpan StampedNow => _now > TimeSpan.Zero ? _now : new(1);
 
-    /// <summary>The values that all peers must learn at once when they change.</summary>
-    private readonly record struct AnnouncedState(EpochClaim AnnouncedClaim, RosterStamp Stamp, MemberId Vote, FormationId Joining, Participation Participation);
+    /// <summary>A change to any of these values triggers an early beat to all peers.</summary>
+    private readonly record struct AnnouncedState(
+        EpochClaim AnnouncedClaim, RosterStamp Stamp, MemberId Vote, FormationId Joining, Participation Participation);
 }

@@ -4,8 +4,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-12: no node acts as master before its election is complete. The winner of the votes claims the next epoch, and acts when a
-/// majority has durably accepted it. The votes choose a candidate, and the epoch ensures that there is only one master (Raft §5.2).
+/// Row QC-12: no node acts as master before its election is complete. The winner of the vote claims the next epoch, and becomes master
+/// once a majority has durably accepted that epoch. The vote picks a candidate, and the epoch guarantees a single master (Raft §5.2).
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -29,8 +29,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Creates the roster of a new formation from the live and lost nodes. The founder needs a majority of all nodes that it was ever
-    /// connected with.
+    /// Creates the roster of a new formation. It includes lost nodes, so the founder needs a majority of all nodes that it has ever been
+    /// connected to.
     /// </summary>
     private Roster FoundingRoster(long counter)
     {
@@ -51,7 +51,8 @@ internal sealed partial class VotingCore
             if (_now < _actingUntil) BecomeMaster();
         }
 
-        if (_claimState == ClaimState.Claiming && (_seenCounter > _epoch.Counter || _now - _claimedAt > 2 * _options.LostAfter)) GiveUpClaim();
+        if (_claimState == ClaimState.Claiming && (_seenCounter > _epoch.Counter || _now - _claimedAt > 2 * _options.LostAfter))
+            GiveUpClaim();
     }
 
     private void GiveUpClaim()
@@ -64,11 +65,12 @@ internal sealed partial class VotingCore
     /// <summary>Whether a majority, including this node, has durably accepted the epoch.</summary>
     private bool IsAcceptedByMajority() =>
         _roster.IsMajority(
-            id => id == Self.Id || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && last.Epoch == _epoch && last.Master == Self.Id),
+            id => id == Self.Id
+                || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && last.Epoch == _epoch && last.Master == Self.Id),
             IsIrrelevant);
 
     /// <summary>
-    /// Whether the beat says that its sender follows this node. Then the sender follows no other master while it hears this one.
+    /// Whether the beat's sender follows this node. A follower accepts no other master as long as it keeps hearing from this node.
     /// </summary>
     private bool IsFollower(Beat beat) =>
         _holder == Self.Id && beat.Master == Self.Id && beat.Epoch.Formation == _epoch.Formation && beat.Epoch.Counter >= _tenure;
@@ -79,8 +81,8 @@ internal sealed partial class VotingCore
         _seenCounter = Math.Max(_seenCounter, told.Epoch.Counter);
         _isDirty = true;
 
-        // The sender has this roster. Otherwise this node would vote for another one until the sender's next beat, and a busy master would
-        // hand over.
+        // Record the sender's new stamp without waiting for its next beat. Otherwise its roster would look stale, this node would vote
+        // for another candidate, and a master that changes the roster often would be made to hand over.
         if (peer.Last is { } last && last.Epoch.Formation == told.Epoch.Formation && told.Roster.Stamp.CompareTo(last.Stamp) > 0)
             peer.Last = last with { Stamp = told.Roster.Stamp };
         if (IsActingNow) return;
@@ -106,14 +108,14 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether a later roster of an acting master no longer has this node. Another start may have its name, or it was considered gone. Its
-    /// own claims do not matter.
+    /// Whether an acting master has dropped this node from a newer roster, because it considered the node gone or another incarnation
+    /// took its name. This applies even if this node has claimed a higher epoch.
     /// </summary>
     private bool IsTakenOutBy(RosterUpdate told) =>
         told.ClaimState == ClaimState.Acting && told.Epoch.Formation == _epoch.Formation && told.Roster.Stamp.CompareTo(_roster.Stamp) > 0
         && !told.Roster.Contains(Self.Id);
 
-    /// <summary>Follows the winner if two nodes claimed the same epoch and this node had accepted the other one (Raft §5.2).</summary>
+    /// <summary>Switches to the winner if two nodes claimed the same epoch and this node accepted the losing claim (Raft §5.2).</summary>
     private void FollowWinner(Peer peer, RosterUpdate told)
     {
         _holder = peer.Id;
@@ -122,7 +124,7 @@ internal sealed partial class VotingCore
         OnOwnMasterRoster(told);
     }
 
-    /// <summary>Considers a claim, or an acting master, with a higher epoch. This node must not be bound to another master.</summary>
+    /// <summary>Decides whether to accept a claimant's or master's higher epoch. This node must not be bound to another master.</summary>
     private void Consider(Peer peer, RosterUpdate told)
     {
         var isActing = told.ClaimState == ClaimState.Acting;

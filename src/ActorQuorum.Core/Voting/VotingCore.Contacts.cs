@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-1: sends the known members to new nodes, and to peers that know fewer. So a single broadcast that arrives is enough.
+/// Row QC-1: gossips the contact list to new peers and to peers whose list differs, so a node needs only one broadcast to get through.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -23,7 +23,8 @@ internal sealed partial class VotingCore
 
     private void Meet(VotingMember member, bool isGossip)
     {
-        if (member.Id == Self.Id || member.Id.IsNone || _leaving is not null || _departed.ContainsKey(member.Id) || _peers.ContainsKey(member.Id)) return;
+        if (member.Id == Self.Id || member.Id.IsNone || _leaving is not null) return;
+        if (_departed.ContainsKey(member.Id) || _peers.ContainsKey(member.Id)) return;
         if (member.Name.Length is 0 or > VotingOptions.NameLength) return;
         if (IsFull && !DropSilentContact())
         {
@@ -56,10 +57,7 @@ internal sealed partial class VotingCore
         return oldest is not null;
     }
 
-    /// <summary>
-    /// Returns a member of the roster, and adds it to the known peers if necessary. If there is no room, it replaces a peer that is not in
-    /// the roster.
-    /// </summary>
+    /// <summary>Adds a roster member to the known peers. If the peer list is full, evicts a peer that is not in the roster.</summary>
     private Peer AddMember(VotingMember member, Roster roster)
     {
         if (IsFull)
@@ -85,7 +83,7 @@ internal sealed partial class VotingCore
 
     private void OnConnectionBroken(MemberId id)
     {
-        // The last message may not have arrived. A peer is lost only when it stays silent.
+        // Resend the roster and contacts, because they may not have arrived. A broken connection alone does not make the peer lost.
         if (!_peers.TryGetValue(id, out var peer)) return;
         peer.RosterSentAt = peer.ContactsSentAt = Peer.Never;
         _isDirty = true;
@@ -112,8 +110,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Forgets silent peers that do not count. Lost peers are kept because they count for the majority, and members of the roster because
-    /// this node must remember why they do not count.
+    /// Forgets peers that have left or have been silent for a long time. Lost peers are kept, because they count toward the majority.
+    /// Silent roster members are kept too, because their last beat determines whether their roster entry is still valid.
     /// </summary>
     private void ForgetTheSilent()
     {
@@ -121,7 +119,8 @@ internal sealed partial class VotingCore
         foreach (var (id, peer) in _peers)
         {
             var isGone = _departed.TryGetValue(id, out var gone) && _now - gone.At >= ReleaseAfter;
-            var isIdle = !peer.IsLive && _now - peer.MetAt >= s_forgetAfter && _now - peer.HeardAt >= s_forgetAfter && !IsCounted(peer) && !_roster.Contains(id);
+            var isIdle = !peer.IsLive && _now - peer.MetAt >= s_forgetAfter && _now - peer.HeardAt >= s_forgetAfter
+                && !IsCounted(peer) && !_roster.Contains(id);
             if (isGone || isIdle) (forgotten ??= []).Add(id);
         }
 

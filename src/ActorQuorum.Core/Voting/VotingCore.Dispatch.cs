@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-6: a node that leaves on purpose says goodbye. It repeats this until every live peer has acknowledged it, or until a short time
-/// is over. Only then does it stop, so its goodbye cannot be lost in its own send queue.
+/// Row QC-6: a node that leaves gracefully ("dispatches") sends a goodbye, and resends it until every live peer has acknowledged it or
+/// a short timeout expires. Only then does the node stop, so the goodbye cannot be lost in its own send queue.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -13,7 +13,7 @@ internal sealed partial class VotingCore
     private readonly Queue<MemberId> _departedOrder = new();
     private LeavingState? _leaving;
 
-    /// <summary>The remembered nodes that said goodbye and have not returned.</summary>
+    /// <summary>The nodes that recently said goodbye and have not returned.</summary>
     public IEnumerable<VotingMember> Dispatched => _departed.Values.Where(gone => !gone.HasReturned).Select(gone => gone.Member);
 
     private void BeginLeaving(VotingStopReason reason, string text)
@@ -21,7 +21,8 @@ internal sealed partial class VotingCore
         if (_leaving is not null) return;
         var isFree = !IsBound;
         Resign(text);
-        _leaving = new(new(reason, text), _now + _options.GoodbyeTimeout, isFree, [.. _peers.Values.Where(IsReachable).Select(peer => peer.Id)]);
+        _leaving = new(
+            new(reason, text), _now + _options.GoodbyeTimeout, isFree, [.. _peers.Values.Where(IsReachable).Select(peer => peer.Id)]);
         _holder = MemberId.None;
         UpdateRole(text);
         _isDirty = true;
@@ -57,7 +58,7 @@ internal sealed partial class VotingCore
         OnGoodbyeAcknowledged(goodbye.From);
         if (!IsCredible(goodbye.Counter) || _departed.ContainsKey(goodbye.From) || !_peers.TryGetValue(goodbye.From, out var peer)) return;
 
-        // A master may rely on this member's last promise until that promise expires.
+        // Another master's lease may depend on this member, so the member keeps counting until its promise to that master expires.
         Remember(new(peer.Member, _now, goodbye.IsFree || IsMine(goodbye) ? _now : _now + _options.LostAfter));
         if (peer.Id == _holder) _isReleased = true;
         _seenCounter = Math.Max(_seenCounter, goodbye.Counter);
@@ -66,14 +67,15 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether only this master could rely on the member's promise. Then the member need not be counted any more. Otherwise a master would
-    /// lose its majority when one of its slaves leaves.
+    /// Whether the departing member was following this master. No other lease can then depend on the member, so it stops counting
+    /// immediately. Without this rule, a master could lose its majority when one of its slaves leaves.
     /// </summary>
     private bool IsMine(Goodbye goodbye) =>
-        IsActingNow && goodbye.Epoch.Formation == _epoch.Formation && goodbye.Epoch.Counter >= _tenure && goodbye.Epoch.Counter <= _epoch.Counter;
+        IsActingNow && goodbye.Epoch.Formation == _epoch.Formation
+        && goodbye.Epoch.Counter >= _tenure && goodbye.Epoch.Counter <= _epoch.Counter;
 
     /// <summary>
-    /// Remembers a node that left. If there are too many, the oldest is forgotten. Its return is then only logged as a new node.
+    /// Records a departed node, and evicts the oldest record if there are too many. An evicted node that returns is logged as new.
     /// </summary>
     private void Remember(DepartedNode gone)
     {
@@ -100,7 +102,7 @@ internal sealed partial class VotingCore
 
         public TimeSpan At { get; } = at;
 
-        /// <summary>The time when its last promise expires.</summary>
+        /// <summary>When the node's promise to follow its last master expires.</summary>
         public TimeSpan FreeAt { get; } = freeAt;
 
         public bool HasReturned { get; set; }

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>Row QC-14: epochs. Each one is stored before this node says or does anything in it.</content>
+/// <content>Row QC-14: an epoch must be durable before this node announces it or acts in it.</content>
 internal sealed partial class VotingCore
 {
     private readonly SortedSet<FormationId> _left = [];
@@ -20,14 +20,14 @@ internal sealed partial class VotingCore
     private bool _isReleased;
 
     /// <summary>
-    /// The state that this node can announce now. While its new epoch is not durable, it still announces the old one, but no longer follows that
-    /// master.
+    /// The claim to announce in beats. Until a new epoch is durable, the node keeps announcing the previous epoch. If the master has
+    /// changed, the announcement no longer includes the previous master.
     /// </summary>
     private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _holder, _claimState) : _before;
 
     /// <summary>
-    /// Whether this node must not follow another master. After it accepted the epoch of a master or claimant, it waits until that node was
-    /// silent for <see cref="VotingOptions.LostAfter"/>, or said that it has resigned. This makes the time of a master exclusive.
+    /// Whether this node has promised not to follow another master. Accepting an epoch binds the node until the epoch's owner resigns
+    /// or has been silent for <see cref="VotingOptions.LostAfter"/>. This promise keeps two masters from acting at the same time.
     /// </summary>
     private bool IsBound => !_holder.IsNone && _holder != Self.Id && !_isReleased && _now - _holderHeardAt < _options.LostAfter;
 
@@ -37,15 +37,20 @@ internal sealed partial class VotingCore
 
     private long NextCounter => Math.Max(_counter, _seenCounter) + 1;
 
-    private bool IsCredible(long counter) => counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
+    private bool IsCredible(long counter) =>
+        counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
 
     private void Accept(VotingEpoch epoch, MemberId holder, ClaimState own)
     {
         Invariant.Check(epoch.Counter > _counter, $"epoch {epoch} was accepted after counter {_counter}");
-        Invariant.Check(_actingEpoch.IsNone || holder == Self.Id, $"epoch {epoch} of {holder} was accepted while this node acts in {_actingEpoch}");
+        Invariant.Check(
+            _actingEpoch.IsNone || holder == Self.Id,
+            $"epoch {epoch} of {holder} was accepted while this node acts in {_actingEpoch}");
         var word = AnnouncedClaim;
         var isSameHolder = word.Master == holder && word.Epoch.Formation == epoch.Formation;
-        _before = isSameHolder ? word : word with { Master = MemberId.None, ClaimState = _holder == Self.Id ? ClaimState.Resigned : ClaimState.None };
+        _before = isSameHolder
+            ? word
+            : word with { Master = MemberId.None, ClaimState = _holder == Self.Id ? ClaimState.Resigned : ClaimState.None };
         if (HasFormation && _epoch.Formation != epoch.Formation) Leave(_epoch.Formation);
         _epoch = epoch;
         _holder = holder;
@@ -84,7 +89,7 @@ internal sealed partial class VotingCore
         }
     }
 
-    /// <summary>Leaves the formation. The node forgets what it has accepted there, so only the acting master can let it in again.</summary>
+    /// <summary>Discards the formation's epoch and roster. Afterwards, only the formation's acting master can readmit this node.</summary>
     private void LeaveFormation()
     {
         if (!HasFormation) return;
@@ -100,7 +105,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Remembers that this node left a formation. Only the latest ones are remembered, because nobody claims mastership in old formations.
+    /// Records that this node left a formation. Only the newest formations are kept, because old formations no longer hold elections.
     /// </summary>
     private void Leave(FormationId formation)
     {
@@ -109,6 +114,6 @@ internal sealed partial class VotingCore
         if (_left.Count > MaxRemembered) _left.Remove(_left.Min);
     }
 
-    /// <summary>The part of a beat about epochs.</summary>
+    /// <summary>The epoch-related fields of a beat.</summary>
     private readonly record struct EpochClaim(VotingEpoch Epoch, MemberId Master, ClaimState ClaimState);
 }

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Joins formations. When two meet, the master of the younger one stops first, and then its members join the older one. A node without a
-/// formation joins any that has a master.
+/// Merges formations. When two formations meet, the younger formation's master resigns, and then its members join the older formation.
+/// A node without a formation joins any formation that has a master.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -19,8 +19,8 @@ internal sealed partial class VotingCore
         var target = OldestActingFormation();
         if (IsActingNow && !target.IsNone) Resign("an older formation was found");
 
-        // The node will announce an accepted epoch after it is durable. Until then, it must not ask to join another formation, because it
-        // could be left out of the count and vote anyway.
+        // Do not ask to join another formation while an accepted epoch is being stored. The request would exclude this node from the
+        // majority count, yet the node would still announce its support for that epoch once it is durable.
         var joining = IsActingNow || IsBound || _claimState == ClaimState.Claiming || !_isEpochDurable ? FormationId.None : target;
         if (joining == _joining) return;
         _joining = joining;
@@ -28,8 +28,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the oldest formation whose acting master is connected to this node. If this node's own formation can elect, only older ones
-    /// count.
+    /// Returns the oldest other formation whose acting master is connected to this node. If this node's own formation can still elect
+    /// a master, only older formations qualify.
     /// </summary>
     private FormationId OldestActingFormation()
     {
@@ -46,8 +46,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether this node can join the formation of this roster. It forgets what it accepted before, so the roster must answer its latest
-    /// request. If it had already left that formation, only the acting master can let it in, because the master knows all agreements there.
+    /// Whether this node can join the roster's formation. Switching discards the epoch and roster that the node accepted earlier, so the
+    /// entry must stem from its latest join request. Only an acting master can readmit a node that has left the formation, because a
+    /// claimant may not know everything that the node agreed to there.
     /// </summary>
     private bool CanSwitchFormation(RosterUpdate told, RosterEntry entry, bool isActing)
     {

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-5 and QC-7: determines which members are live, lost or gone. A node leaves if at least as many are lost as live.
+/// Rows QC-5 and QC-7: determines which members are live, lost or gone. A node leaves unless live members outnumber lost members.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -12,7 +12,7 @@ internal sealed partial class VotingCore
     private bool _isMajorityAwaited;
 
     /// <summary>
-    /// The number of live members including this node, of lost members, and of expected members, which are in the roster but not met yet.
+    /// The live count includes this node. Expected members are in the roster but have not connected to this node yet.
     /// </summary>
     private readonly record struct MemberCounts(int Live, int Lost, int Expected)
     {
@@ -21,8 +21,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Handles a pause of the process. It has not read the messages of that time yet, so silence is measured from its end. A long gap
-    /// between two inputs shows a pause, because ticks are frequent. The lease of a master is never extended.
+    /// Ticks are frequent, so a long gap between two inputs means that the process was paused. Messages that arrived during the pause
+    /// are still unread, so silence is measured from the end of the pause. A master's lease is never extended.
     /// </summary>
     private void ExtendDeadlinesAfterPause(TimeSpan before)
     {
@@ -30,19 +30,20 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the time from which to measure a peer's silence. After a pause, peers that were live get more time. Others do not.
+    /// Returns the time from which to measure a peer's silence. Only peers that were live before a pause get extra time.
     /// </summary>
     private TimeSpan SilenceStart(Peer peer, TimeSpan at) => peer.IsLive && at < _silenceFloor ? _silenceFloor : at;
 
     private TimeSpan SilenceOf(Peer peer) => _now - SilenceStart(peer, peer.HeardAt);
 
     /// <summary>
-    /// Row QC-7: a member is live if both nodes hear each other. A failure in only one direction is noticed a little later.
+    /// Row QC-7: a peer is live if messages get through in both directions. A one-way failure takes slightly longer to detect.
     /// </summary>
     private bool IsLiveNow(Peer peer)
     {
         if (peer.AnsweredAt == Peer.Never || _departed.ContainsKey(peer.Id)) return false;
-        return SilenceOf(peer) < _options.LostAfter && _now - SilenceStart(peer, peer.AnsweredAt) < _options.LostAfter + (2 * _options.Heartbeat);
+        return SilenceOf(peer) < _options.LostAfter
+            && _now - SilenceStart(peer, peer.AnsweredAt) < _options.LostAfter + (2 * _options.Heartbeat);
     }
 
     private void DetectLosses()
@@ -68,21 +69,23 @@ internal sealed partial class VotingCore
     private void OnPeerLive(Peer peer)
     {
         var connected = 1 + _peers.Values.Count(other => other.IsLive);
-        var isBack = peer.WasLive || ForgetDispatched(peer.Member) || _peers.Values.Any(other => other.WasLive && peer.Member.IsReturnOf(other.Member));
+        var isBack = peer.WasLive || ForgetDispatched(peer.Member)
+            || _peers.Values.Any(other => other.WasLive && peer.Member.IsReturnOf(other.Member));
         peer.WasLive = true;
         Report(isBack ? new MemberReturned(peer.Member, connected) : new MemberAdded(peer.Member, connected));
         SendContacts(peer);
     }
 
     /// <summary>
-    /// Row QC-5: removes earlier starts of nodes that are back, so that they are not lost. In a formation, the master does this for all
-    /// members.
+    /// Row QC-5: forgets the previous incarnations of restarted nodes, so that they do not count as lost. Roster members are skipped,
+    /// because only the master can remove them.
     /// </summary>
     private void DropFormerStarts()
     {
         List<MemberId>? dropped = null;
         foreach (var former in _peers.Values)
-            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id) && IsBack(former)) (dropped ??= []).Add(former.Id);
+            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id) && IsBack(former))
+                (dropped ??= []).Add(former.Id);
         foreach (var id in dropped ?? []) Forget(id);
     }
 
@@ -94,7 +97,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether this peer counts for the majority: it is in the roster, or there is no formation that can elect and the peer could help to
+    /// A peer counts toward the majority if it has a valid roster entry, or if this node has no formation and the peer could help
     /// found one.
     /// </summary>
     private bool IsCounted(Peer peer)
@@ -131,14 +134,14 @@ internal sealed partial class VotingCore
         }
     }
 
-    /// <summary>Whether the peer is in the roster, but a new member has not met it yet.</summary>
+    /// <summary>Whether the peer has never connected, but is still within its grace period and does not count as lost.</summary>
     private bool IsExpected(Peer peer)
     {
         var since = peer.ExpectedAt > _silenceFloor ? peer.ExpectedAt : _silenceFloor;
         return !peer.WasLive && _now - since < (_options.Discovery > _options.LostAfter ? _options.Discovery : _options.LostAfter);
     }
 
-    // Row QC-5: if live <= lost, leave. This is checked first.
+    // Row QC-5: leave if live <= lost. This rule runs before any votes are counted.
     private bool QuitInMinority()
     {
         var counts = CountMembers();
@@ -149,7 +152,8 @@ internal sealed partial class VotingCore
             return false;
         }
 
-        var cause = $"more nodes are lost than connected: {counts.Live} live, including itself, and {counts.Lost} lost. A majority needs more live nodes than lost ones.";
+        var cause = $"more nodes are lost than connected: {counts.Live} live, including itself, and {counts.Lost} lost. "
+            + "A majority needs more live nodes than lost ones.";
         Resign(cause);
         if (_options.OnMinority == OnMinority.Stop)
         {
@@ -164,8 +168,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Updates how this node takes part in elections. If its formation lost too many members, or never had a master, this node can help to
-    /// found another. It remains a member until it accepts another epoch.
+    /// If this node's formation has lost its majority or never had a master, the node offers to help found a new formation.
+    /// It remains a member of the old formation until it accepts another epoch.
     /// </summary>
     private void UpdateParticipation()
     {

@@ -3,10 +3,10 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// The lease of a master. The master acts for <see cref="VotingOptions.StopAfter"/> after it SENT the last beat that a majority answered.
-/// Each of these members follows no other master for <see cref="VotingOptions.LostAfter"/> after it HEARD that beat, which was later. So
-/// the next master acts only after this one has stopped, however long messages take. This requires that no clock is off by more than <see
-/// cref="VotingOptions.DriftBound"/>.
+/// The master's lease. It lasts for <see cref="VotingOptions.StopAfter"/> from when the master SENT the last beat that a majority
+/// acknowledged. Each of those members refuses other masters for <see cref="VotingOptions.LostAfter"/> from when it RECEIVED that beat.
+/// The old master therefore stops before a new master starts, regardless of message delays, provided that no clock drifts by more than
+/// <see cref="VotingOptions.DriftBound"/>.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -14,7 +14,7 @@ internal sealed partial class VotingCore
     private TimeSpan _actingUntil;
     private bool _canVote;
 
-    /// <summary>Stops acting if the lease has expired. This comes before all other work.</summary>
+    /// <summary>Resigns if the lease has expired. Runs before every input is handled.</summary>
     private void KeepWithinLease()
     {
         if (!IsActingNow || _now < _actingUntil) return;
@@ -23,11 +23,12 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Renews the lease. During a change of the roster, a majority of the old members is enough, because every claimant needs one of them.
-    /// Completing the change also needs a majority of the new members.
+    /// During a roster change, a majority of the old members is enough to renew the lease, because any claimant would need the support
+    /// of at least one member of that majority. Completing the change also requires a majority of the new members.
     /// </summary>
     private void RenewLease() =>
-        _actingUntil = (_roster.IsChanging ? LeaseOf(_roster.Before) : LeaseOf(_roster.Members.Select(entry => entry.Id))) + _options.StopAfter;
+        _actingUntil = (_roster.IsChanging ? LeaseOf(_roster.Before) : LeaseOf(_roster.Members.Select(entry => entry.Id)))
+            + _options.StopAfter;
 
     /// <summary>Returns the latest time at which a majority followed this node.</summary>
     private TimeSpan LeaseOf(IEnumerable<MemberId> members)
@@ -54,7 +55,7 @@ internal sealed partial class VotingCore
         UpdateRole("its election is complete");
     }
 
-    /// <summary>Stops acting in this epoch forever. Members that follow this node are free to follow another.</summary>
+    /// <summary>Permanently stops acting as master in this epoch, which frees this node's followers to follow another master.</summary>
     private void Resign(string cause)
     {
         if (!IsActingNow) return;
@@ -65,15 +66,16 @@ internal sealed partial class VotingCore
         UpdateRole(cause);
     }
 
-    /// <summary>Row QC-2: hands over to another node after a majority has voted for it for some time. This master stops first.</summary>
+    /// <summary>Row QC-2: resigns once a majority has settled on another candidate, which can then claim the next epoch.</summary>
     private void HandOver(MemberId winner)
     {
         if (winner.IsNone || winner == Self.Id || !IsSettled || _roster.IsChanging || _actingEpoch != _epoch) return;
-        if (_peers.TryGetValue(winner, out var peer) && peer.IsLive && peer.Last is { } last && last.Epoch == _epoch && last.Stamp == _roster.Stamp)
+        if (_peers.TryGetValue(winner, out var peer) && peer.IsLive
+            && peer.Last is { } last && last.Epoch == _epoch && last.Stamp == _roster.Stamp)
             Resign($"a majority votes for {peer.Member}");
     }
 
-    /// <summary>Raises this master's epoch if a new member remembers a higher one.</summary>
+    /// <summary>Moves this master to a higher epoch, because a node accepts only an epoch above its own counter.</summary>
     private void RaiseEpoch()
     {
         if (!_isEpochDurable || _actingEpoch != _epoch || NextCounter >= MaxCounter) return;
@@ -91,7 +93,7 @@ internal sealed partial class VotingCore
         _effects.RoleChanges.Add(new(Role, role, master, epoch, cause));
         (Role, Master, _roleEpoch) = (role, master, epoch);
 
-        // If the same master only has a higher epoch (RaiseEpoch), no other master was in between.
+        // A master that only raised its epoch (RaiseEpoch) is not reported as a new master.
         if (master is not null && isNewMaster) Report(new MasterSet(master, epoch));
     }
 

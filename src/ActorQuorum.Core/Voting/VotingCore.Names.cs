@@ -3,9 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-10: handles two live nodes with the same name. The second one is refused and stops. A node without a formation is second to a
-/// node with one, and a member of a younger formation to one of an older formation. In the same formation, the node with the older epoch or
-/// roster is second, and otherwise the node that started later.
+/// Row QC-10: if two live nodes have the same name, one keeps the name and the other is refused and stops. These criteria pick the
+/// winner, in order: having a formation, the older formation, the higher epoch, the newer roster, being in the roster, the earlier start.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -13,14 +12,15 @@ internal sealed partial class VotingCore
     {
         foreach (var peer in _peers.Values)
         {
-            if (peer.IsLive && peer.Member.Name == Self.Name && !_departed.ContainsKey(peer.Id) && IsBefore(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
+            if (peer.IsLive && peer.Member.Name == Self.Name && !_departed.ContainsKey(peer.Id)
+                && IsBefore(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
                 Refuse(peer, RefusalReason.NameTaken, Self);
         }
     }
 
     /// <summary>
-    /// Whether one of two nodes with the same name comes before the other. The decision uses only what both have announced. Otherwise two
-    /// nodes with different rosters could each put the other second, and both would stop.
+    /// Whether <paramref name="one"/> wins a name conflict with <paramref name="other"/>. The decision uses only what both nodes have
+    /// announced. Otherwise two nodes with different rosters could refuse each other, and both would stop.
     /// </summary>
     private bool IsBefore(VotingMember one, VotingEpoch epoch, RosterStamp stamp, VotingMember other, Beat otherBeat)
     {
@@ -59,12 +59,13 @@ internal sealed partial class VotingCore
 
     private void OnRefusal(Peer peer, Refusal refusal)
     {
-        // The reason for the refusal may be gone, because this node has joined a formation since.
+        // The refusal may be stale if this node has accepted another epoch since, for example by joining a formation.
         if (refusal.SeenEpoch != AnnouncedClaim.Epoch) return;
         if (refusal.Why == RefusalReason.Full) Report(new MemberRefused(Self, RefusalReason.Full, null));
         if (refusal is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
         BeginLeaving(
             VotingStopReason.NameTaken,
-            $"{peer.Member} refused it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. Give this node another name.");
+            $"{peer.Member} refused it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. "
+            + "Give this node another name.");
     }
 }

@@ -4,8 +4,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Maintains the roster. Only an acting master changes it, one change at a time. A change is complete when a majority of the old and of the
-/// new members has the new roster (Raft §6). So one part of a split network cannot get a majority by accepting new nodes.
+/// Maintains the roster. Only an acting master changes it, one change at a time. A change completes when majorities of both the old and
+/// the new members have the new roster (Raft §6). The minority side of a partition therefore cannot gain a majority by adding nodes.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -25,14 +25,14 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Raises the epoch above those of all members, because a member that claimed a higher epoch without success can only follow an even
-    /// higher one.
+    /// Raises the epoch if a member has a higher counter after a failed claim. That member could not follow this master otherwise.
     /// </summary>
     private bool RaiseAboveMembers()
     {
         foreach (var peer in _peers.Values)
         {
-            if (!peer.IsLive || peer.Formation != _epoch.Formation || peer.Last!.Counter <= _epoch.Counter || !_roster.Contains(peer.Id)) continue;
+            if (!peer.IsLive || peer.Formation != _epoch.Formation || peer.Last!.Counter <= _epoch.Counter || !_roster.Contains(peer.Id))
+                continue;
             RaiseEpoch();
             return true;
         }
@@ -50,8 +50,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Removes new members that died before they had joined, because they would block the change forever. This is safe because every
-    /// majority still needs old members.
+    /// Removes new members that failed while joining, because they would block the change forever. This is safe, because every decision
+    /// still needs a majority of the old members.
     /// </summary>
     private bool DropDeadNewcomers()
     {
@@ -105,7 +105,7 @@ internal sealed partial class VotingCore
     {
         if (HolderOfNameOf(peer) is { } holder)
         {
-            // Row QC-10: the node may have just returned, while its earlier start is not lost yet.
+            // Row QC-10: the holder may be this peer's previous incarnation, not yet detected as lost. Refuse only if it is still sending.
             if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
             return false;
         }
@@ -129,8 +129,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether to send this peer the roster. A joining node only gets a roster that answers its latest request. A removed member gets the
-    /// one that shows its removal.
+    /// A joining node is sent the roster only once the roster reflects its latest join request. A removed member is sent the roster, so
+    /// that it learns of its removal.
     /// </summary>
     private bool NeedsRoster(Peer peer)
     {
@@ -143,18 +143,19 @@ internal sealed partial class VotingCore
     private bool IsVoid(RosterEntry entry) => _peers.TryGetValue(entry.Id, out var peer) && IsVoid(entry, peer);
 
     /// <summary>
-    /// Whether a member will never speak again as this roster entry. Its own messages show that it joined another formation, or asked to
-    /// join one again. Then this entry is no longer valid, and the member need not be counted. Only messages after this node learned of the
-    /// entry matter, because a founder counts lost nodes (row QC-5) whatever they said last.
+    /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
+    /// request. Only messages received after this node learned of the entry are considered, because a founder counts lost nodes
+    /// regardless of their last message (row QC-5).
     /// </summary>
     private bool IsVoid(RosterEntry entry, Peer peer)
     {
         if (peer.Last is not { } last || last.Epoch.Formation == _epoch.Formation || peer.HeardAt < peer.RosteredAt) return false;
         if (last.OpenSince > entry.Since) return true;
-        return !last.Epoch.IsNone && last.Participation == Participation.Ordinary && last.Joining != _epoch.Formation && last.Sequence > entry.Since;
+        return !last.Epoch.IsNone && last.Participation == Participation.Ordinary
+            && last.Joining != _epoch.Formation && last.Sequence > entry.Since;
     }
 
-    /// <summary>Whether no majority can need this member any more, neither now nor for a lease that a master still relies on.</summary>
+    /// <summary>Whether a member can be excluded from majorities, because it has left and no master's lease still depends on it.</summary>
     private bool IsIrrelevant(MemberId id)
     {
         if (_departed.TryGetValue(id, out var gone)) return _now >= gone.FreeAt;

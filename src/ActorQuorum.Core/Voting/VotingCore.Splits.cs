@@ -3,15 +3,15 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-3 and QC-4: resolves split votes. The largest group stays; among equal groups, the one with the better candidate. The others
-/// leave, and the votes are counted again.
+/// Rows QC-3 and QC-4: resolves split votes. The largest group of voters stays, and a tie goes to the group with the better candidate.
+/// All other nodes leave, and the votes are counted again.
 /// </content>
 internal sealed partial class VotingCore
 {
     private static readonly TimeSpan s_abstainFor = TimeSpan.FromSeconds(5);
     private TimeSpan _abstainUntil;
 
-    /// <summary>How long votes can differ without a split. Voters can see different members until a loss is noticed.</summary>
+    /// <summary>How long votes must disagree to count as split. They can disagree briefly until all nodes have detected a loss.</summary>
     private TimeSpan SplitTimeout => _options.LostAfter + _options.Settle;
 
     private void ResolveSplit(int undecided)
@@ -22,7 +22,8 @@ internal sealed partial class VotingCore
         var winner = _vote;
         foreach (var (candidate, votes) in _tally)
         {
-            if (votes > _tally[winner] || (votes == _tally[winner] && order.Compare(MemberOf(candidate), MemberOf(winner)) < 0)) winner = candidate;
+            if (votes > _tally[winner] || (votes == _tally[winner] && order.Compare(MemberOf(candidate), MemberOf(winner)) < 0))
+                winner = candidate;
         }
 
         if (winner != _vote) LeaveSplit(winner);
@@ -40,8 +41,8 @@ internal sealed partial class VotingCore
 
     private void LeaveSplit(MemberId winner)
     {
-        var cause = $"no node has a majority: {_tally[_vote]} voted like this node, {_tally[winner]} for {MemberOf(winner)?.Name ?? "another"}, "
-            + "and only the largest group stays.";
+        var cause = $"no node has a majority: {_tally[_vote]} voted like this node, "
+            + $"{_tally[winner]} for {MemberOf(winner)?.Name ?? "another"}, and only the largest group stays.";
         if (_options.OnMinority == OnMinority.Stop)
         {
             BeginLeaving(VotingStopReason.NoMajority, $"It dispatches because {cause}");

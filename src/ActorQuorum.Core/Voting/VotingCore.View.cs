@@ -7,10 +7,10 @@ internal enum MemberState
 {
     Live = 0,
 
-    /// <summary>It is silent, said no goodbye, and counts for the majority.</summary>
+    /// <summary>The member went silent without a goodbye, and still counts toward the majority.</summary>
     Lost = 1,
 
-    /// <summary>It is known, but not connected yet, or it does not count.</summary>
+    /// <summary>The member has not connected yet, or is disconnected but does not count toward the majority.</summary>
     Known = 2,
 }
 
@@ -24,7 +24,7 @@ internal sealed partial class VotingCore
     private bool _hasSeenOthers;
 
     /// <summary>
-    /// The other known nodes in the order of their ids, without those that said goodbye. The array is the same until the next check.
+    /// The other known nodes, ordered by id, excluding those that said goodbye. The array is cached until the rules are evaluated again.
     /// </summary>
     public ImmutableArray<MemberView> Others
     {
@@ -37,7 +37,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// The sequence number of the message with which this node asked to join another formation. It ignores older roster entries.
+    /// The sequence number of this node's latest request to join a formation. Roster entries based on earlier requests are ignored.
     /// </summary>
     public long OpenSince => _openSince;
 

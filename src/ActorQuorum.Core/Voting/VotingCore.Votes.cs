@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-2 and QC-3: votes for the best candidate that this node sees. A node claims mastership when a majority of the live and lost
-/// nodes has voted for it for some time.
+/// Rows QC-2 and QC-3: votes for the best candidate that this node can reach. A node claims mastership once the votes have settled and
+/// it has a majority of all nodes, both live and lost.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -30,9 +30,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the best candidate. Within a formation, the candidate must have joined it and must have the newest roster. The others would
-    /// refuse any other candidate (Raft §5.4.1), and votes for it would be wasted. A node with a newer roster than this one qualifies,
-    /// because that roster may have let it in. A node without a formation supports candidates of a formation that it may join.
+    /// Returns the best candidate among the formation's members that have the newest roster. A vote for any other node would be wasted,
+    /// because its claim would be refused (Raft §5.4.1). A peer that is missing from this node's roster still qualifies if it has a newer
+    /// roster, which may have admitted it. A node without a formation uses this method to vote in the formation that it may join.
     /// </summary>
     private MemberId BestOf(FormationId formation)
     {
@@ -43,7 +43,8 @@ internal sealed partial class VotingCore
         var best = isOurs && newest == _roster.Stamp ? Self : null;
         foreach (var peer in _peers.Values)
         {
-            if (IsCandidateOf(formation, peer) && peer.Last!.Stamp == newest && (best is null || _order.Compare(peer.Member, best) < 0)) best = peer.Member;
+            if (IsCandidateOf(formation, peer) && peer.Last!.Stamp == newest && (best is null || _order.Compare(peer.Member, best) < 0))
+                best = peer.Member;
         }
 
         return best?.Id ?? MemberId.None;
@@ -57,7 +58,8 @@ internal sealed partial class VotingCore
     {
         var best = Self;
         foreach (var peer in _peers.Values)
-            if (peer.IsLive && IsElector(peer) && peer.IsUnbound && peer.Last!.Joining.IsNone && _order.Compare(peer.Member, best) < 0) best = peer.Member;
+            if (peer.IsLive && IsElector(peer) && peer.IsUnbound && peer.Last!.Joining.IsNone && _order.Compare(peer.Member, best) < 0)
+                best = peer.Member;
         return best.Id;
     }
 
@@ -82,7 +84,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the oldest known formation that can elect. A node without a formation joins it and does not found another.
+    /// Returns the oldest known formation that can elect a master. A node without a formation joins it instead of founding a new one.
     /// </summary>
     private FormationId OldestElectingFormation()
     {
@@ -111,8 +113,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Row QC-3: a majority is more than half of the live and lost nodes. In a formation, it is a majority of the roster, and during a
-    /// change of the old and the new members.
+    /// Row QC-3: a majority is more than half of all nodes, both live and lost. Within a formation, only roster members count.
+    /// During a roster change, a candidate needs a majority of both the old and the new members.
     /// </summary>
     private bool HasMajority(MemberId candidate, int votes, int electors) =>
         VotesInFormation ? _roster.IsMajority(id => VoteOf(id) == candidate, IsIrrelevant) : 2 * votes > electors;

@@ -3,18 +3,18 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// A node of the constant election as pure code. <see cref="Step"/> takes inputs, <see cref="EndTurn"/> returns the effects, and there are
-/// no other side effects. A turn is any number of steps followed by one <see cref="EndTurn"/>. The same inputs always give the same
-/// effects. Each rule has its own file. This one has the state, the inputs and the outputs.
+/// One node in the constant election, as a deterministic state machine without I/O. <see cref="Step"/> takes inputs, and
+/// <see cref="EndTurn"/> returns their effects. A turn is any number of steps followed by one <see cref="EndTurn"/>.
+/// This file contains the state, inputs and outputs. Each rule has its own file.
 /// </summary>
 internal sealed partial class VotingCore
 {
-    /// <summary>The largest valid epoch counter. No formation has so many masters.</summary>
+    /// <summary>The upper bound for epoch counters, which is never reached in practice.</summary>
     private const long MaxCounter = 1L << 60;
 
     /// <summary>
-    /// The largest plausible step of the epoch counter. A message with a larger one is damaged, and would use up the counters for all
-    /// nodes.
+    /// The largest plausible increase of the epoch counter. A message that exceeds it is treated as corrupt, because accepting it could
+    /// exhaust the counter range on every node.
     /// </summary>
     private const long MaxCounterLeap = 1L << 32;
 
@@ -28,10 +28,6 @@ internal sealed partial class VotingCore
     private bool _isDirty = true;
     private bool _isStopped;
 
-    /// <summary>Creates a node that knows no other nodes.</summary>
-    /// <param name="options">The settings of the node.</param>
-    /// <param name="durable">The epoch on disk, or none.</param>
-    /// <param name="now">The current monotonic time.</param>
     public VotingCore(VotingOptions options, VotingEpoch durable, TimeSpan now)
     {
         _options = options.Checked();
@@ -57,14 +53,13 @@ internal sealed partial class VotingCore
     /// <summary>The epoch in which this node acts as master, or none.</summary>
     public VotingEpoch ActingEpoch => _actingEpoch;
 
-    /// <summary>The end of the master's lease, unless a majority answers before. Only valid while this node acts as master.</summary>
+    /// <summary>When the master's lease expires unless it is renewed. Valid only while this node acts as master.</summary>
     public TimeSpan ActingUntil => _actingUntil;
 
     public Roster Roster => _roster;
 
     public MemberId Vote => _vote;
 
-    /// <summary>How it takes part in elections.</summary>
     public Participation Participation => _participation;
 
     /// <summary>Whether this node is saying goodbye or has stopped.</summary>
@@ -115,7 +110,8 @@ internal sealed partial class VotingCore
         if (message.To != Self.Id) return;
         if (message is Goodbye goodbye) OnGoodbye(goodbye);
         else if (message is GoodbyeAcknowledged) OnGoodbyeAcknowledged(message.From);
-        else if (_leaving is null && _peers.TryGetValue(message.From, out var peer) && !_departed.ContainsKey(message.From)) OnMessage(peer, message);
+        else if (_leaving is null && _peers.TryGetValue(message.From, out var peer) && !_departed.ContainsKey(message.From))
+            OnMessage(peer, message);
     }
 
     private void OnMessage(Peer peer, VotingMessage message)
@@ -130,7 +126,7 @@ internal sealed partial class VotingCore
         }
     }
 
-    /// <summary>Applies all rules to the current state. The order matters: losses are determined before winners.</summary>
+    /// <summary>Applies all rules to the current state. Order matters: lost members must be detected before votes are counted.</summary>
     private void Decide()
     {
         if (_leaving is not null)

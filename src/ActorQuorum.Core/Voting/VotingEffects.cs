@@ -3,25 +3,25 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// The results of a turn of the core, which the actors must carry out in the order of the properties. Each core has one object and clears
-/// it for each turn.
+/// The results of a turn, which the actors must carry out in the order in which the properties are declared.
+/// Each core reuses one instance and clears it before each turn.
 /// </summary>
 internal sealed class VotingEffects
 {
     /// <summary>
-    /// Changes of this node's role or master, in order. When a master steps down, this must be carried out before any message is sent.
+    /// Changes of this node's role or master, in order. A master must step down before any of this turn's messages is sent.
     /// </summary>
     public List<VotingRoleChange> RoleChanges { get; } = [];
 
     /// <summary>
-    /// An epoch to store; null if there is none. The core itself delays everything that depends on it until <see cref="EpochDurable"/>.
+    /// The epoch to store, or null. The core holds back everything that depends on it until <see cref="EpochDurable"/> arrives.
     /// </summary>
     public PersistEpoch? Persist { get; set; }
 
     /// <summary>Members to stay connected to. The address of a known member can change.</summary>
     public List<VotingMember> Connect { get; } = [];
 
-    /// <summary>Messages to send at once. If one cannot be sent, drop it.</summary>
+    /// <summary>Messages to send immediately. Delivery is best effort.</summary>
     public List<VotingMessage> Messages { get; } = [];
 
     /// <summary>Members to disconnect from, after the messages of this turn were sent.</summary>
@@ -29,14 +29,13 @@ internal sealed class VotingEffects
 
     public List<VotingEvent> Events { get; } = [];
 
-    /// <summary>Why the node must stop; null if it continues. No effects follow after it.</summary>
+    /// <summary>Why the node must stop, or null to keep running. Later turns produce no effects.</summary>
     public VotingStop? Stop { get; set; }
 
     public bool IsEmpty =>
         RoleChanges.Count == 0 && Persist is null && Connect.Count == 0 && Messages.Count == 0 && Disconnect.Count == 0
         && Events.Count == 0 && Stop is null;
 
-    /// <summary>Removes the results of the last turn.</summary>
     public void Clear()
     {
         RoleChanges.Clear();
@@ -49,12 +48,11 @@ internal sealed class VotingEffects
     }
 }
 
-/// <summary>An epoch to store.</summary>
 internal sealed record PersistEpoch(VotingEpoch Epoch, long Sequence);
 
 internal enum VotingRole
 {
-    /// <summary>It knows no acting master.</summary>
+    /// <summary>No acting master is known.</summary>
     None = 0,
 
     /// <summary>Another node acts as master.</summary>
@@ -64,7 +62,7 @@ internal enum VotingRole
 }
 
 /// <summary>
-/// A change of the role, the master or the epoch. If only the epoch changes, the same master continues and no other was in between.
+/// A change of role, master or epoch. If only the epoch changes, the same master has continued without interruption.
 /// </summary>
 /// <param name="From">The previous role.</param>
 /// <param name="To">The new role.</param>
@@ -73,10 +71,9 @@ internal enum VotingRole
 /// <param name="Cause">The reason, as text for the log.</param>
 internal sealed record VotingRoleChange(VotingRole From, VotingRole To, VotingMember? Master, VotingEpoch Epoch, string Cause);
 
-/// <summary>Why a node must stop.</summary>
 internal enum VotingStopReason
 {
-    /// <summary>It was asked to leave, and the others know.</summary>
+    /// <summary>The node was asked to leave and has notified its peers.</summary>
     Dispatched = 1,
 
     /// <summary>Row QC-5: at least as many members are lost as live.</summary>
@@ -85,11 +82,9 @@ internal enum VotingStopReason
     /// <summary>Row QC-4: the votes were split, and this node's group was not the largest.</summary>
     NoMajority = 3,
 
-    /// <summary>Another live node has its name.</summary>
+    /// <summary>Another live node has the same name.</summary>
     NameTaken = 4,
 }
 
-/// <summary>Says that the node must stop.</summary>
-/// <param name="Reason">The reason.</param>
-/// <param name="Text">The problem, and the solution for an operator.</param>
+/// <summary>Stops the node. <paramref name="Text"/> tells the operator what happened and what to do.</summary>
 internal sealed record VotingStop(VotingStopReason Reason, string Text);

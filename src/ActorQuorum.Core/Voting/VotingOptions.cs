@@ -15,66 +15,66 @@ internal enum VotingMetric
 /// <summary>The behavior of a node without a majority.</summary>
 internal enum OnMinority
 {
-    /// <summary>It says goodbye and stops.</summary>
+    /// <summary>The node says goodbye and stops.</summary>
     Stop = 0,
 
-    /// <summary>It stays without a master, and joins again when it can.</summary>
+    /// <summary>The node keeps running without a master, and rejoins when it can.</summary>
     Wait = 1,
 }
 
 /// <summary>
-/// The settings of one node in a constant election. Two masters never act at the same time if no clock is off by more than <see
-/// cref="DriftBound"/>. A master acts for <see cref="StopAfter"/> after it sent a beat that a majority answered, and the others wait for
-/// <see cref="LostAfter"/> after they heard it. The clock of a suspended machine stops, so a master can act for another <see
-/// cref="StopAfter"/> beside its successor when its machine resumes.
+/// The settings of one node in a constant election.
 /// </summary>
+/// <remarks>
+/// Two masters never act at the same time, provided that no clock drifts by more than <see cref="DriftBound"/>. A master acts for
+/// <see cref="StopAfter"/> after sending a beat that a majority acknowledges, while its followers wait for <see cref="LostAfter"/>
+/// after receiving that beat. Suspending a machine stops its clock, so a master that resumes may overlap with its successor for up to
+/// <see cref="StopAfter"/>.
+/// </remarks>
 internal sealed record VotingOptions
 {
-    /// <summary>The longest name, in characters.</summary>
     public const int NameLength = 300;
 
     public required VotingMember Self { get; init; }
 
-    /// <summary>The seed for random ids of formations.</summary>
+    /// <summary>The seed for random formation ids.</summary>
     public ulong Seed { get; init; }
 
-    /// <summary>How this node compares candidates.</summary>
     public VotingMetric Metric { get; init; }
 
-    /// <summary>The behavior of this node without a majority.</summary>
     public OnMinority OnMinority { get; init; }
 
     public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The time between two beats to a peer. The default allows two lost beats before a master stops.</summary>
+    /// <summary>The interval between beats to a peer. The master's lease must span at least two intervals.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long the votes of all live nodes must be unchanged.</summary>
+    /// <summary>How long the votes of all live nodes must stay unchanged before the winner claims mastership.</summary>
     public TimeSpan Settle { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a new node looks for others before it founds a formation.</summary>
     public TimeSpan Discovery { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a master acts after it sent a beat that a majority answered.</summary>
+    /// <summary>The length of the master's lease, measured from when it sent a beat that a majority acknowledged.</summary>
     public TimeSpan StopAfter { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long after its last message a member is lost. Nodes that followed it are then free.</summary>
+    /// <summary>How long a member can be silent before it counts as lost. A lost master's followers may follow another master.</summary>
     public TimeSpan LostAfter { get; init; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>How long a goodbye is repeated to nodes that do not acknowledge it.</summary>
+    /// <summary>How long to keep resending an unacknowledged goodbye.</summary>
     public TimeSpan GoodbyeTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The largest number of members, including lost ones, and of known nodes.</summary>
+    /// <summary>Limits both the size of the roster, including lost members, and the number of known nodes.</summary>
     public int MaxMembers { get; init; } = 1000;
 
     /// <summary>
-    /// How far each clock can be off, as a fraction: (lost - stop) / (lost + stop), 23 % by default. A paused process is no problem,
-    /// because its clock continues. The clock of a suspended machine does not.
+    /// The tolerated drift rate of each clock, 23% by default. Pausing a process is safe, because its clock keeps running.
+    /// Suspending a machine is not.
     /// </summary>
     public double DriftBound => (LostAfter - StopAfter) / (LostAfter + StopAfter);
 
-    /// <summary>Checks the settings, and returns them.</summary>
-    /// <exception cref="ArgumentException">A setting cannot work. The message says what to do.</exception>
+    /// <summary>Validates the settings and returns this instance.</summary>
+    /// <exception cref="ArgumentException">A setting is invalid.</exception>
     public VotingOptions Checked()
     {
         if (Self.Name.Length is 0 or > NameLength)
@@ -82,10 +82,12 @@ internal sealed record VotingOptions
         if (Tick <= TimeSpan.Zero || Heartbeat < Tick)
             throw new ArgumentException($"the heartbeat ({Heartbeat}) is shorter than a tick ({Tick}); increase it.");
         if (StopAfter < 2 * Heartbeat)
-            throw new ArgumentException($"a master would stop after {StopAfter}, less than two heartbeats of {Heartbeat}; shorten the heartbeat.");
+            throw new ArgumentException(
+                $"a master would stop after {StopAfter}, less than two heartbeats of {Heartbeat}; shorten the heartbeat.");
         if (LostAfter < StopAfter + (2 * Tick))
             throw new ArgumentException(
-                $"members are lost after {LostAfter}, but a master acts for {StopAfter} and checks every {Tick}: two masters could act at the same time. Increase the first value.");
+                $"members are lost after {LostAfter}, but a master acts for {StopAfter} and checks every {Tick}: "
+                + "two masters could act at the same time. Increase the first value.");
         return this;
     }
 }

@@ -7,8 +7,9 @@ using Akka.Actor;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>Makes epochs durable. While the disk is busy only the latest epoch waits, because it replaces the earlier ones.</summary>
-internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit) : TurnActor(context.Environment, turnLimit)
+/// <summary>Writes epochs to disk. During a write, only the latest epoch is queued, because it supersedes all earlier epochs.</summary>
+internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit)
+    : TurnActor(context.Environment, turnLimit)
 {
     private PersistEpoch? _waiting;
     private bool _isDiskBusy;

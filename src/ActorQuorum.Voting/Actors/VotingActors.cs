@@ -8,7 +8,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>The four actors of a node in the constant election. The simulator uses the same ones.</summary>
+/// <summary>The four actors of a node in the constant election, used both in production and in the simulator.</summary>
 internal sealed class VotingActors
 {
     private readonly NodeContext _context;
@@ -21,15 +21,14 @@ internal sealed class VotingActors
         View = view;
     }
 
-    /// <summary>The node's knowledge about itself.</summary>
     public VotingView View { get; }
 
-    /// <summary>The core. Only the simulator can read it, because there everything runs on one thread.</summary>
+    /// <summary>The core is not thread-safe, so only the single-threaded simulator may use this property.</summary>
     public required VotingCore Core { get; init; }
 
     public IActorRef Node => _context.Node;
 
-    /// <summary>The VotingElectionActor. It is also notified about connections.</summary>
+    /// <summary>The VotingElectionActor, which also receives connection events.</summary>
     public IActorRef Election => _context.Election;
 
     /// <summary>Starts the actors. The caller starts the discovery and the connections afterwards.</summary>
@@ -50,7 +49,7 @@ internal sealed class VotingActors
         context.Election = environment.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turn));
         context.Clock = environment.Start("clock", () => new ClockActor(context));
 
-        // No actor sends anything before the first tick. By then, all actors know each other.
+        // No actor sends a message before the first tick, so start the timer only after all actor references are set.
         var timer = environment.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
         return new(context, view, timer) { Core = core };
     }
@@ -64,6 +63,6 @@ internal sealed class VotingActors
     /// <summary>Stops the clock. The node sends no more heartbeats.</summary>
     public void StopClock() => _timer.Dispose();
 
-    /// <summary>Waits until the latest epoch is durable.</summary>
+    /// <summary>Stops accepting epochs, and calls <paramref name="stopped"/> once the latest epoch is durable.</summary>
     public void StopEpochs(Action stopped) => _context.Storage.Tell(new StopEpochs(stopped));
 }

@@ -10,8 +10,8 @@ using Akka.Actor;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Runs the core of the constant election. Passes inputs to it, and carries out its effects once per turn. It is notified about connections
-/// itself, because the core must know a node before it handles the node's first message.
+/// Passes inputs to the core of the constant election, and carries out its effects once per turn. Connection events go directly to this
+/// actor, because the core must learn of a peer before it handles that peer's first message.
 /// </summary>
 internal sealed class VotingElectionActor(NodeContext context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
@@ -36,7 +36,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
         var effects = core.EndTurn();
         if (effects.Persist is { } persist) context.Storage.Tell(new KeepEpoch(persist));
 
-        // A master must stop acting before any message says so, because the next master can act as soon as it gets the message.
+        // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);
         Send(effects);
         foreach (var happened in effects.Events) OnEvent(happened);

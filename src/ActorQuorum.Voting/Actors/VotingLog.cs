@@ -7,11 +7,9 @@ using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Logs the events of a constant election (row QC-11). Each line contains this node's name. docs/reference/vote.md lists the lines.
+/// Logs the events of a constant election (row QC-11), as listed in docs/reference/vote.md. Each line contains this node's name.
+/// Refusals are throttled, because a refused node keeps retrying.
 /// </summary>
-/// <param name="logger">The log.</param>
-/// <param name="self">The node's name.</param>
-/// <param name="throttle">Limits repeated lines, because a refused node keeps asking.</param>
 internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttle)
 {
     public void Write(CoreChange change)
@@ -19,7 +17,8 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
         if (change.From == change.To)
             logger.LogDebug("{Node} stays {Role}, epoch {Epoch} ({Reason})", self, change.To, change.Epoch.ToString(), change.Cause);
         else
-            logger.LogInformation("{Node} {From} → {To} epoch {Epoch} ({Reason})", self, change.From, change.To, change.Epoch.ToString(), change.Cause);
+            logger.LogInformation(
+                "{Node} {From} → {To} epoch {Epoch} ({Reason})", self, change.From, change.To, change.Epoch.ToString(), change.Cause);
     }
 
     public void Write(VotingEvent happened)
@@ -31,7 +30,8 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 break;
             case MemberAdded(var member, var connected):
                 logger.LogInformation(
-                    "{Node} added {Peer} ({Address}) to connected by handshake, {Connected} nodes connected now", self, member.Name, AddressOf(member), connected);
+                    "{Node} added {Peer} ({Address}) to connected by handshake, {Connected} nodes connected now",
+                    self, member.Name, AddressOf(member), connected);
                 break;
             case MemberReturned(var member, var connected):
                 logger.LogInformation(
@@ -54,7 +54,9 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 logger.LogWarning("{Node} cannot join: {Reason}", self, ReasonOf(refused));
                 break;
             case MemberRefused refused:
-                logger.LogWarning("{Node} refused {Peer} ({Address}): {Reason}", self, refused.Member.Name, AddressOf(refused.Member), ReasonOf(refused));
+                logger.LogWarning(
+                    "{Node} refused {Peer} ({Address}): {Reason}",
+                    self, refused.Member.Name, AddressOf(refused.Member), ReasonOf(refused));
                 break;
             case FormationJoined(var from, var to, var master):
                 logger.LogInformation(
@@ -69,17 +71,18 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
         }
     }
 
-    /// <summary>Logs why the node leaves the election.</summary>
     public void Write(VotingStop stop)
     {
-        if (stop.Reason == VotingStopReason.Dispatched) logger.LogInformation("{Node} has said goodbye", self);
-        else logger.LogError("{Node} {Reason}", self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"stops: {stop.Text}");
+        if (stop.Reason == VotingStopReason.Dispatched)
+            logger.LogInformation("{Node} has said goodbye", self);
+        else
+            logger.LogError(
+                "{Node} {Reason}", self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"stops: {stop.Text}");
     }
 
-    /// <summary>
-    /// Returns the kind of a refusal, to limit repeated lines. Refusals because of a name are limited per name, and all others together.
-    /// </summary>
-    private static string KindOf(MemberRefused refused) => refused.Why == RefusalReason.NameTaken ? $"name {refused.Member.Name}" : $"{refused.Why}";
+    /// <summary>Name conflicts are throttled per name, and other refusals per reason.</summary>
+    private static string KindOf(MemberRefused refused) =>
+        refused.Why == RefusalReason.NameTaken ? $"name {refused.Member.Name}" : $"{refused.Why}";
 
     private static string ReasonOf(MemberRefused refused) => refused.Holder is { } holder
         ? $"the live node at {AddressOf(holder)} has the same name"

@@ -3,13 +3,13 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>The messages of the <see cref="VotingNodeActor"/>. It also handles <see cref="ActorQuorum.Actors.NodeTick"/>.</summary>
+/// <summary>A message for the <see cref="VotingNodeActor"/>, which also handles <see cref="ActorQuorum.Actors.NodeTick"/>.</summary>
 internal abstract record VotingNodeMessage;
 
 /// <summary>Another node announced itself by broadcast.</summary>
 internal sealed record NodeFound(VotingMember Member) : VotingNodeMessage;
 
-/// <summary>A member was lost. Announcements help its nodes to find each other again after a network failure.</summary>
+/// <summary>Requests an early announcement after a member is lost, so that nodes find each other again after a network failure.</summary>
 internal sealed record AnnounceSoon : VotingNodeMessage
 {
     public static AnnounceSoon Instance { get; } = new();

@@ -7,15 +7,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>Looks for other nodes by broadcast, and ends this node when it leaves the election.</summary>
-/// <param name="context">The node's actors.</param>
-/// <param name="view">The node's knowledge about itself.</param>
-/// <param name="discovery">Sends and receives announcements; null if the node does not look for others.</param>
-/// <param name="schedule">Determines when to announce this node.</param>
-/// <param name="stopped">Called when the node must stop.</param>
-/// <param name="turnLimit">The maximum number of messages per turn.</param>
+/// <summary>Discovers other nodes by broadcast, and stops this node when it leaves the election.</summary>
 internal sealed class VotingNodeActor(
-    NodeContext context, VotingView view, NodeDiscovery? discovery, AnnouncementSchedule schedule, Action<VotingStop> stopped, int turnLimit)
+    NodeContext context, VotingView view, NodeDiscovery? discovery, AnnouncementSchedule schedule,
+    Action<VotingStop> stopped, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {
     protected override void Handle(object message)

@@ -8,13 +8,10 @@ using CoreRole = ActorQuorum.Core.Voting.VotingRole;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>
-/// The state of a node of the constant election and of the nodes that it knows. The VotingElectionActor writes it, and any thread can read
-/// it.
-/// </summary>
+/// <summary>A voting node's view of itself and its peers. The VotingElectionActor writes it, and any thread can read it.</summary>
 internal sealed class VotingView
 {
-    /// <summary>The maximum number of unread changes per listener, and of former nodes that are remembered.</summary>
+    /// <summary>Limits both the unread changes per listener and the list of departed nodes.</summary>
     private const int Limit = 4096;
 
     private readonly Lock _gate = new();
@@ -25,10 +22,9 @@ internal sealed class VotingView
     private VotingRoleChange _current = new(VotingRole.None, null, 0, 0, VotingRole.None);
     private bool _isClosed;
 
-    /// <summary>Creates the view of a node that knows no other node.</summary>
     public VotingView(VotingMember self) => _status = new() { Name = self.Name, Address = PeerContact.AddressOf(self).Address };
 
-    /// <summary>Raised for each change of role, master or epoch, on the VotingElectionActor's turn.</summary>
+    /// <summary>Raised during the VotingElectionActor's turn for each change of role, master or epoch.</summary>
     public event Action<VotingRoleChange>? RoleChanged;
 
     public VotingStatus Status => _status;
@@ -38,7 +34,6 @@ internal sealed class VotingView
     /// <summary>The number of changes of the role, master or epoch.</summary>
     public long Changes { get; private set; }
 
-    /// <summary>Updates the status after a turn.</summary>
     public void Update(in ElectionSnapshot snapshot)
     {
         lock (_gate)
@@ -76,7 +71,6 @@ internal sealed class VotingView
         lock (_gate) _status = _status with { Dispatched = [.. _dispatched.Select(member => member.Name).Order(StringComparer.Ordinal)] };
     }
 
-    /// <summary>Notifies all listeners about a change.</summary>
     public void Announce(CoreChange change)
     {
         VotingRoleChange current;
@@ -84,7 +78,8 @@ internal sealed class VotingView
         {
             if (_isClosed) return;
             Changes++;
-            current = _current = new(RoleOf(change.To), change.Master?.Name, change.Epoch.Formation.Salt, change.Epoch.Counter, RoleOf(change.From));
+            current = _current = new(
+                RoleOf(change.To), change.Master?.Name, change.Epoch.Formation.Salt, change.Epoch.Counter, RoleOf(change.From));
             foreach (var listener in _listeners)
             {
                 if (!listener.Writer.TryWrite(_current))
@@ -115,7 +110,7 @@ internal sealed class VotingView
         lock (_gate) _listeners.Remove(listener);
     }
 
-    /// <summary>Ends the sequence of changes, because the node has stopped. Listeners get one last change without a role.</summary>
+    /// <summary>Completes all listeners when the node stops. If the node had a role, they first receive a change to no role.</summary>
     public void Close()
     {
         lock (_gate)

@@ -12,25 +12,23 @@ internal enum AnnouncementVerdict
     /// <summary>Another node of this cluster has announced itself.</summary>
     Taken,
 
-    /// <summary>It is this node's own datagram. Broadcasts also reach their sender.</summary>
+    /// <summary>This node received its own broadcast.</summary>
     Own,
 
-    /// <summary>It is larger than any announcement.</summary>
     TooLarge,
 
     Malformed,
 
-    /// <summary>The sender uses another version of the protocol.</summary>
+    /// <summary>The sender uses a different protocol version.</summary>
     OtherVersion,
 
-    /// <summary>The sender belongs to another cluster.</summary>
     OtherCluster,
 
-    /// <summary>The sender can only be reached on its own machine.</summary>
+    /// <summary>The sender advertises an address that works only on its own machine.</summary>
     Unreachable,
 }
 
-/// <summary>Converts announcements to datagrams and back. A datagram is one <see cref="Announcement"/> of peer.proto.</summary>
+/// <summary>Encodes and decodes discovery datagrams. Each contains one <see cref="Announcement"/>, defined in peer.proto.</summary>
 internal static class AnnouncementCodec
 {
     /// <summary>The maximum size of a datagram. It has room for the longest name and host, and fits into one Ethernet frame.</summary>
@@ -47,13 +45,9 @@ internal static class AnnouncementCodec
         BirthMs = (ulong)self.BirthMs,
     }.ToByteArray();
 
-    /// <summary>Reads a datagram.</summary>
-    /// <param name="datagram">The bytes.</param>
-    /// <param name="source">The address of the sender.</param>
-    /// <param name="clusterId">This node's cluster.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="member">The sender; null unless the result is <see cref="AnnouncementVerdict.Taken"/>.</param>
-    public static AnnouncementVerdict Decode(ReadOnlySpan<byte> datagram, IPAddress source, ulong clusterId, MemberId self, out VotingMember? member)
+    /// <summary>Sets <paramref name="member"/> to the sender only if the result is <see cref="AnnouncementVerdict.Taken"/>.</summary>
+    public static AnnouncementVerdict Decode(
+        ReadOnlySpan<byte> datagram, IPAddress source, ulong clusterId, MemberId self, out VotingMember? member)
     {
         member = null;
         if (datagram.Length > LimitBytes) return AnnouncementVerdict.TooLarge;
@@ -80,7 +74,7 @@ internal static class AnnouncementCodec
 
     private static AnnouncementVerdict Check(Announcement announcement, ulong clusterId, MemberId self) => announcement switch
     {
-        // Announcements of all versions have these two fields.
+        // Every protocol version sets these two fields.
         { ProtocolVersion: 0 } or { ClusterId: 0 } => AnnouncementVerdict.Malformed,
         _ when announcement.ProtocolVersion != PeerGate.ProtocolVersion => AnnouncementVerdict.OtherVersion,
         _ when announcement.ClusterId != clusterId => AnnouncementVerdict.OtherCluster,

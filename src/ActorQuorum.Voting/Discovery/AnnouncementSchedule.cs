@@ -1,39 +1,33 @@
 namespace ActorQuorum.Voting.Discovery;
 
 /// <summary>
-/// Determines when a node announces itself. It starts at once, and doubles the pause each time until the node is connected to another one.
-/// After that, it continues with long pauses, because datagrams can be lost and a broken network can recover.
+/// Schedules a node's announcements. The first is sent immediately, and the interval then doubles up to a maximum. A connected node
+/// keeps announcing at the maximum interval, because datagrams can be lost and partitions can heal.
 /// </summary>
-/// <param name="first">The first pause.</param>
-/// <param name="longest">The maximum pause.</param>
-/// <param name="seed">The seed of the random part of each pause.</param>
 internal sealed class AnnouncementSchedule(TimeSpan first, TimeSpan longest, ulong seed)
 {
     private ulong _random = seed | 1;
     private TimeSpan _pause;
     private TimeSpan _due;
 
-    /// <summary>Returns whether an announcement is due. If so, the next pause begins.</summary>
-    /// <param name="now">The current time.</param>
-    /// <param name="isConnected">Whether this node is connected to another one.</param>
+    /// <summary>Returns whether an announcement is due and, if so, schedules the next one.</summary>
     public bool IsDue(TimeSpan now, bool isConnected)
     {
         if (now < _due) return false;
         _pause = isConnected ? longest : TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, first.Ticks, longest.Ticks));
 
-        // Add up to a tenth, so that nodes that started together do not send at the same time.
+        // Add up to 10% jitter, so that nodes that started together do not send at the same time.
         _due = now + _pause + (_pause / 10 * Draw());
         return true;
     }
 
-    /// <summary>Starts again with the first pause.</summary>
     public void Hurry(TimeSpan now)
     {
         _pause = TimeSpan.Zero;
         if (now + first < _due) _due = now + first;
     }
 
-    /// <summary>Returns a number from 0 to 1 (Marsaglia's xorshift). It is deterministic for simulations.</summary>
+    /// <summary>Returns a number from 0 to 1. Uses Marsaglia's xorshift, so that simulations are deterministic.</summary>
     private double Draw()
     {
         _random ^= _random << 13;

@@ -9,10 +9,9 @@ internal sealed class DiscoveryTally
 
     public long Sent => Interlocked.Read(ref _sent);
 
-    /// <summary>The number of announcements that were dropped because too many were waiting.</summary>
+    /// <summary>The number of announcements dropped because the queue was full.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>The number of received datagrams with this result.</summary>
     public long Received(AnnouncementVerdict verdict) => Interlocked.Read(ref _received[(int)verdict]);
 
     public void CountSent() => Interlocked.Increment(ref _sent);

@@ -2,10 +2,10 @@ using System.Net;
 
 namespace ActorQuorum.Voting.Discovery;
 
-/// <summary>Sends datagrams to all nodes on the network. They can be lost or arrive twice. The simulator replaces it.</summary>
+/// <summary>Sends datagrams to all nodes on a real or simulated network. Datagrams can be lost or duplicated.</summary>
 internal interface IBroadcast : IAsyncDisposable
 {
-    /// <summary>Starts to receive datagrams.</summary>
+    /// <summary>Starts receiving datagrams.</summary>
     /// <param name="receive">Called for each datagram, one at a time, on any thread. This node also receives its own datagrams.</param>
     /// <exception cref="IOException">The port cannot be opened. The message says what to do.</exception>
     void Start(DatagramHandler receive);
@@ -15,7 +15,8 @@ internal interface IBroadcast : IAsyncDisposable
 }
 
 /// <summary>Handles a received datagram.</summary>
-/// <param name="datagram">The bytes, which are valid only during the call. A larger datagram is truncated to one byte more than
-/// <see cref="AnnouncementCodec.LimitBytes"/>.</param>
+/// <param name="datagram">
+/// The bytes, valid only during the call. An oversized datagram is truncated to <see cref="AnnouncementCodec.LimitBytes"/> + 1 bytes.
+/// </param>
 /// <param name="source">The address of the sender.</param>
 internal delegate void DatagramHandler(ReadOnlySpan<byte> datagram, IPAddress source);

@@ -6,16 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Voting.Discovery;
 
 /// <summary>
-/// Announces this node by broadcast, and receives the announcements of others. The VotingNodeActor decides when to announce.
+/// Announces this node by broadcast, and receives other nodes' announcements. The VotingNodeActor decides when to announce.
 /// </summary>
-/// <param name="broadcast">Sends and receives datagrams.</param>
-/// <param name="clusterId">The id of the cluster.</param>
-/// <param name="self">This node.</param>
-/// <param name="logger">The log.</param>
-/// <param name="throttle">Limits repeated lines in the log.</param>
-internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, VotingMember self, ILogger logger, LogThrottle throttle) : IAsyncDisposable
+internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, VotingMember self, ILogger logger, LogThrottle throttle)
+    : IAsyncDisposable
 {
-    /// <summary>The maximum number of announcements that wait for the VotingNodeActor. Further ones are dropped.</summary>
+    /// <summary>The maximum number of announcements queued for the VotingNodeActor. Any excess is dropped.</summary>
     public const int WaitingLimit = 64;
 
     private readonly byte[] _announcement = AnnouncementCodec.Encode(clusterId, self);
@@ -24,8 +20,8 @@ internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     public DiscoveryTally Tally { get; } = new();
 
-    /// <summary>Starts to receive announcements.</summary>
-    /// <param name="found">Called for each announcement of another node. The receiver must call <see cref="Handled"/> afterwards.</param>
+    /// <summary>Starts receiving announcements.</summary>
+    /// <param name="found">Called for each announcement from another node. Call <see cref="Handled"/> after processing it.</param>
     /// <exception cref="IOException">The port cannot be opened.</exception>
     public void Start(Action<VotingMember> found)
     {
@@ -65,7 +61,7 @@ internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     private void Log(AnnouncementVerdict verdict, int sizeBytes, IPAddress source)
     {
-        // Other clusters may use the same network. But a node of this cluster with another version of the protocol is a mistake.
+        // Sharing a network with other clusters is normal, but a different protocol version suggests a deployment mistake.
         var level = verdict switch
         {
             AnnouncementVerdict.Own or AnnouncementVerdict.OtherCluster => LogLevel.Trace,

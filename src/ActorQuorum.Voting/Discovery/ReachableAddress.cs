@@ -17,7 +17,7 @@ internal static class ReachableAddress
         {
             using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { EnableBroadcast = true };
 
-            // Connecting a datagram socket sends nothing. The kernel only chooses the route, and thereby the address.
+            // Connecting a datagram socket sends nothing. It only makes the kernel choose a route and a local address.
             probe.Connect(target, 1);
             return probe.LocalEndPoint is IPEndPoint { Address: var local } && !IsUnspecified(local) ? local : FirstUp();
         }
@@ -28,8 +28,8 @@ internal static class ReachableAddress
     }
 
     /// <summary>
-    /// Whether the sender of a datagram can be reached at its advertised host. The datagram's source address would not work instead,
-    /// because Akka drops messages that are sent to another address.
+    /// Whether the sender of a datagram can be reached at its advertised host. Falling back to the datagram's source address would not
+    /// work, because Akka drops messages that are not addressed to the advertised host.
     /// </summary>
     public static bool CanReach(string host, IPAddress source)
     {
@@ -37,8 +37,9 @@ internal static class ReachableAddress
         return !IsUnspecified(address) && (!IPAddress.IsLoopback(address) || IPAddress.IsLoopback(Plain(source)));
     }
 
-    /// <summary>Whether the address means all addresses of a machine. Other nodes cannot connect to it.</summary>
-    public static bool IsUnspecified(IPAddress address) => Plain(address) is var plain && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
+    /// <summary>Whether this is a wildcard address, which other nodes cannot connect to.</summary>
+    public static bool IsUnspecified(IPAddress address) =>
+        Plain(address) is var plain && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
 
     private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 

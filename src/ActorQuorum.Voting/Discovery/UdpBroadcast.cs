@@ -8,10 +8,6 @@ namespace ActorQuorum.Voting.Discovery;
 /// <summary>
 /// Broadcasts over UDP and IPv4. Several nodes on one machine can share the port, and each of them receives all datagrams.
 /// </summary>
-/// <param name="target">The broadcast address, and the port for sending and receiving.</param>
-/// <param name="time">The clock for pauses after failures.</param>
-/// <param name="logger">The log.</param>
-/// <param name="throttle">Limits repeated warnings.</param>
 internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger logger, LogThrottle throttle) : IBroadcast
 {
     private static readonly TimeSpan s_failurePause = TimeSpan.FromMilliseconds(200);
@@ -32,7 +28,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
         {
             if (_socket is not null && !_stopping.IsCancellationRequested)
             {
-                // The kernel either buffers a datagram or refuses it. Neither takes long.
+                // A synchronous send is fine, because the kernel quickly either buffers the datagram or rejects it.
                 _socket.SendTo(datagram.Span, SocketFlags.None, target);
             }
         }
@@ -65,7 +61,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
         var opened = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
-            // On Linux, every socket that is bound like this receives each broadcast. A socket that is bound to an interface receives none.
+            // Bind to the wildcard address, because on Linux a socket bound to an interface's address receives no broadcasts.
             opened.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             opened.EnableBroadcast = true;
             opened.Bind(new IPEndPoint(IPAddress.Any, target.Port));
@@ -85,7 +81,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
 
     private async Task ReceiveAsync(Socket socket, DatagramHandler receive)
     {
-        // One byte more than the limit shows that a datagram is too large.
+        // The extra byte makes oversized datagrams detectable.
         var buffer = new byte[AnnouncementCodec.LimitBytes + 1];
         var anybody = new IPEndPoint(IPAddress.Any, 0);
         while (!_stopping.IsCancellationRequested)
@@ -97,7 +93,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.MessageSize)
             {
-                // Windows reports an error for a datagram that Linux truncates.
+                // Windows reports an oversized datagram as an error, whereas Linux truncates it.
                 receive(buffer, IPAddress.None);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

@@ -7,8 +7,8 @@ using ActorQuorum.Log;
 namespace ActorQuorum.Voting.Epochs;
 
 /// <summary>
-/// Stores the epoch in the node's data directory, in a small text file that operators can read. Each change renames a new file over the old
-/// one, so a crash leaves one of them intact.
+/// Stores the epoch in a small, human-readable file in the node's data directory. The file is replaced by an atomic rename, so a crash
+/// leaves either the old or the new version intact.
 /// </summary>
 internal sealed class EpochFile : IEpochStore
 {
@@ -34,8 +34,9 @@ internal sealed class EpochFile : IEpochStore
     public VotingEpoch Kept { get; private set; }
 
     /// <summary>Opens the data directory, or creates it.</summary>
-    /// <exception cref="DataDirectoryException">Another process uses the directory, it belongs to another cluster, or its epoch file is
-    /// damaged.</exception>
+    /// <exception cref="DataDirectoryException">
+    /// The directory is in use by another process, belongs to another cluster, or contains a damaged epoch file.
+    /// </exception>
     public static EpochFile Open(IFileSystem files, string directory, ulong clusterId)
     {
         files.CreateDirectory(directory);
@@ -56,7 +57,8 @@ internal sealed class EpochFile : IEpochStore
 
     public void Keep(VotingEpoch epoch)
     {
-        if (_hasFailed) throw new IOException($"The node no longer writes to the data directory {_directory}, because an earlier write failed.");
+        if (_hasFailed)
+            throw new IOException($"The node no longer writes to the data directory {_directory}, because an earlier write failed.");
         _hasFailed = true;
         SegmentFile.Place(_files, _directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
         Kept = epoch;
@@ -72,7 +74,7 @@ internal sealed class EpochFile : IEpochStore
         var bytes = new byte[file.Length <= LargestBytes ? file.Length : throw Damaged(path)];
         if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
 
-        // The previous process may have died between the rename and its flush. Other nodes will hear of this epoch, so it must be durable.
+        // The previous process may have crashed before flushing the rename. The epoch must be durable before this node announces it.
         _files.FlushDirectory(_directory);
         return Parse(Encoding.UTF8.GetString(bytes), path);
     }
@@ -80,7 +82,9 @@ internal sealed class EpochFile : IEpochStore
     private string ToText(VotingEpoch epoch)
     {
         var text = string.Create(
-            CultureInfo.InvariantCulture, $"{Title}\ncluster {_clusterId:x16}\nformation {epoch.Formation.Salt:x16}\nfounded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
+            CultureInfo.InvariantCulture,
+            $"{Title}\ncluster {_clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
+            + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
         return text + ChecksumLine(text);
     }
 
@@ -116,5 +120,6 @@ internal sealed class EpochFile : IEpochStore
 
     private static DataDirectoryException Damaged(string path) => new(
         $"The file {path} is damaged: its checksum does not match. It contains the latest epoch that this node knew. "
-        + "Restore a copy of it. If another node of the cluster is running, you can move the file away instead: this node then learns the epoch from it.");
+        + "Restore it from a backup. If another node of the cluster is running, you can move the file away instead: "
+        + "this node then learns the epoch from that node.");
 }

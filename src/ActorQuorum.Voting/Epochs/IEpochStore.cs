@@ -7,6 +7,6 @@ internal interface IEpochStore : IDisposable
 {
     VotingEpoch Kept { get; }
 
-    /// <summary>Stores an epoch. It is durable when the call returns. No call succeeds after a failed one.</summary>
+    /// <summary>The epoch is durable when the call returns. Once a call has failed, all later calls fail too.</summary>
     void Keep(VotingEpoch epoch);
 }

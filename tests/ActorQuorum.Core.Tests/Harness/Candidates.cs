@@ -1,7 +1,7 @@
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>
-/// Makes one core a candidate or a leader with answers that the test writes. The messages that the core sends meanwhile are discarded.
+/// Turns a core into a candidate or a leader by feeding it fake replies. The messages that the core sends meanwhile are discarded.
 /// </summary>
 internal static class Candidates
 {

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Tests.Harness;
 
-/// <summary>Creates membership changes from the numbers of the members.</summary>
+/// <summary>Creates membership changes from member numbers.</summary>
 internal static class Changes
 {
     public static readonly TimeSpan AttachTimeout = TimeSpan.FromSeconds(20);
@@ -28,13 +28,13 @@ internal static class Changes
         var first = cluster.Nodes.Count + 1;
         for (var i = 0; i < count; i++) cluster.Join();
         leader.Change(900, Attach([.. Enumerable.Range(first, count)]));
-        cluster.RunUntil(() => VotersOf(leader).Contains(first + count - 1) && leader.Configurations[^1].IsCommitted && !leader.Core.Membership.IsJoint);
+        cluster.RunUntil(() =>
+            VotersOf(leader).Contains(first + count - 1) && leader.Configurations[^1].IsCommitted && !leader.Core.Membership.IsJoint);
     }
 
-    /// <summary>An entry with a configuration, as a simulated member would send it.</summary>
-    public static Entry EntryOf(long index, long term, Membership membership) => new(index, term, EntryKind.Configuration, membership.Encode());
+    public static Entry EntryOf(long index, long term, Membership membership) =>
+        new(index, term, EntryKind.Configuration, membership.Encode());
 
-    /// <summary>A joint configuration: the old and the new voters.</summary>
     public static Membership Joint(int[] outgoing, int[] incoming) => new(
     [
         .. outgoing.Union(incoming).Order().Select(n => new ClusterMember(CoreCluster.Id(n), CoreCluster.IncarnationOf(n))

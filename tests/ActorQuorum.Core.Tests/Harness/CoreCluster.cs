@@ -6,7 +6,7 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>
-/// Several cores. Messages stay in <see cref="Network"/> until the test delivers or drops them, and time passes only on request.
+/// A test cluster. Messages stay in <see cref="Network"/> until the test delivers or drops them, and time passes only on request.
 /// </summary>
 internal sealed class CoreCluster
 {
@@ -50,21 +50,24 @@ internal sealed class CoreCluster
 
     public static ulong IncarnationOf(int number) => (ulong)number * 1000;
 
-    /// <summary>A founded cluster. All members have their first data directory, and can vote.</summary>
-    public static CoreCluster Of(int members, Func<RaftOptions, RaftOptions>? configure = null) => Of(members, _ => [], configure: configure);
+    /// <summary>A founded cluster. All members have their original data directory and can vote.</summary>
+    public static CoreCluster Of(int members, Func<RaftOptions, RaftOptions>? configure = null) =>
+        Of(members, _ => [], configure: configure);
 
-    /// <summary>A founded cluster with given logs, written as the terms of their entries.</summary>
+    /// <summary>A founded cluster with the given logs, each specified as a list of entry terms.</summary>
     public static CoreCluster Of(
         int members, Func<int, long[]> logTerms, Func<int, long>? term = null, Func<RaftOptions, RaftOptions>? configure = null) =>
         new(members, n => Founded(members, term?.Invoke(n) ?? logTerms(n).Append(0).Max(), logTerms(n)), configure);
 
-    public static CoreCluster Fresh(int members, Func<RaftOptions, RaftOptions>? configure = null) => new(members, _ => DurableState.Empty, configure);
+    public static CoreCluster Fresh(int members, Func<RaftOptions, RaftOptions>? configure = null) =>
+        new(members, _ => DurableState.Empty, configure);
 
-    /// <summary>A cluster with given content on its disks.</summary>
+    /// <summary>A cluster whose nodes start from the given durable state.</summary>
     public static CoreCluster From(int members, Func<int, DurableState> durable, Func<RaftOptions, RaftOptions>? configure = null) =>
         new(members, durable, configure);
 
-    public static ImmutableArray<Voter> View(int members) => [.. Enumerable.Range(1, members).Select(n => new Voter(Id(n), IncarnationOf(n)))];
+    public static ImmutableArray<Voter> View(int members) =>
+        [.. Enumerable.Range(1, members).Select(n => new Voter(Id(n), IncarnationOf(n)))];
 
     public static DurableState Founded(int members, long term, params long[] logTerms) =>
         new(new(term, MemberId.None, true, View(members)), Logs.Of(logTerms));
@@ -86,7 +89,6 @@ internal sealed class CoreCluster
         return _nodes[^1];
     }
 
-    /// <summary>The description of a new member for a membership change.</summary>
     public static Newcomer NewcomerOf(int number) => new(Id(number), new($"n{number}", $"n{number}:7101", $"n{number}:2379"));
 
     public void Send(CoreNode node, IEnumerable<RaftMessage> messages)
@@ -107,7 +109,6 @@ internal sealed class CoreCluster
 
     public void Rejoin(CoreNode node) => _isolated.Remove(node.Id);
 
-    /// <summary>Removes the matching messages from the network.</summary>
     public int Drop(Func<RaftMessage, bool>? which = null) => Network.RemoveAll(m => which?.Invoke(m) ?? true);
 
     /// <summary>Delivers the matching messages, each in its own turn. New messages stay in the network.</summary>
@@ -123,7 +124,7 @@ internal sealed class CoreCluster
         return batch.Count;
     }
 
-    /// <summary>Delivers the snapshots that are being transferred, and tells their senders the result.</summary>
+    /// <summary>Delivers the snapshots that are being transferred, and reports the result to their senders.</summary>
     public int DeliverSnapshots()
     {
         var batch = Transfers.ToList();
@@ -147,7 +148,7 @@ internal sealed class CoreCluster
         if (node.IsUp) node.Hear(message);
     }
 
-    /// <summary>Delivers messages and finishes disk work until nothing is left. No time passes.</summary>
+    /// <summary>Delivers messages and completes disk writes until nothing is left. No time passes.</summary>
     public void Settle()
     {
         for (var round = 0; round < 1000; round++)
@@ -158,10 +159,10 @@ internal sealed class CoreCluster
             if (Deliver() + arrived == 0 && _nodes.All(n => n.Disk.Count == 0 || !n.IsUp)) return;
         }
 
-        throw new InvalidOperationException("the cluster always has more work");
+        throw new InvalidOperationException("the cluster did not settle within 1000 rounds");
     }
 
-    /// <summary>Advances the time in ticks, with all messages and disk work in between.</summary>
+    /// <summary>Advances time tick by tick, and lets the cluster settle after each tick.</summary>
     public void Run(TimeSpan time) => RunUntil(() => false, time, isRequired: false);
 
     public void RunUntil(Func<bool> holds, TimeSpan? limit = null, bool isRequired = true)
@@ -178,7 +179,7 @@ internal sealed class CoreCluster
         if (isRequired) throw new InvalidOperationException($"the expected state was not reached:\n{string.Join('\n', _nodes)}");
     }
 
-    /// <summary>Advances the time for these nodes only. No message is delivered, and no disk works.</summary>
+    /// <summary>Advances the time for these nodes only. No message is delivered, and no disk write completes.</summary>
     public void Pass(TimeSpan time, params CoreNode[] nodes)
     {
         for (var end = Now + time; Now < end;)

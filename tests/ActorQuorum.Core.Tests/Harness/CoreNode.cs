@@ -5,7 +5,7 @@ using TimePassed = ActorQuorum.Core.Raft.Tick;
 
 namespace ActorQuorum.Core.Tests.Harness;
 
-/// <summary>One core with a simulated disk. The disk finishes its work only when the test says so.</summary>
+/// <summary>One core with a simulated disk. Disk writes complete only when the test says so.</summary>
 internal sealed class CoreNode
 {
     private readonly CoreCluster _cluster;
@@ -39,7 +39,7 @@ internal sealed class CoreNode
 
     public long CommitIndex => Core.CommitIndex;
 
-    /// <summary>Whether the process runs. A stopped node gets no messages and no ticks.</summary>
+    /// <summary>Whether the process is running. A stopped node gets no messages and no ticks.</summary>
     public bool IsUp { get; set; } = true;
 
     public HardState State { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class CoreNode
 
     public IReadOnlyCollection<Persist> Disk => _disk;
 
-    /// <summary>Whether entries count as applied at once.</summary>
+    /// <summary>Whether applied entries are reported back to the core immediately.</summary>
     public bool AppliesAtOnce { get; set; } = true;
 
     /// <summary>All applied entries in order, including those that a snapshot replaced.</summary>
@@ -106,7 +106,8 @@ internal sealed class CoreNode
         ChangesRefused.AddRange(effects.ChangesRefused);
         if (effects.Configuration is { } configuration) Configurations.Add(configuration);
         Transfers.AddRange(effects.SnapshotsWanted);
-        foreach (var to in effects.SnapshotsWanted) _cluster.Transfers.Add(new(this, to, Term, Snapshot, [.. Applied.Take((int)Snapshot.Index)]));
+        foreach (var to in effects.SnapshotsWanted)
+            _cluster.Transfers.Add(new(this, to, Term, Snapshot, [.. Applied.Take((int)Snapshot.Index)]));
         if (effects.InstallSnapshot is { } mark) Installing = _arriving! with { Metadata = mark };
         foreach (var entry in effects.Apply)
         {
@@ -121,9 +122,12 @@ internal sealed class CoreNode
     }
 
     public override string ToString() =>
-        $"{Id} {Role}{(IsUp ? "" : " down")}{(Core.CanVote ? "" : " unproven")} incarnation={Options.Incarnation} term={Term} vote={Core.Vote} leader={Core.Leader} "
-        + $"commit={CommitIndex} applied={Core.AppliedIndex} base={Core.Log.BaseIndex} last={Core.Log.LastIndex}:{Core.Log.LastTerm} members=("
-        + string.Join(' ', Core.Membership.Members.Select(m => $"{m.Id}{(m.IsVoter ? "" : "-")}{(m.IsOutgoing ? "+" : "")}{(m.IsPending ? "?" : "")}={m.Incarnation}")) + ")";
+        $"{Id} {Role}{(IsUp ? "" : " down")}{(Core.CanVote ? "" : " unproven")} incarnation={Options.Incarnation} "
+        + $"term={Term} vote={Core.Vote} leader={Core.Leader} commit={CommitIndex} applied={Core.AppliedIndex} "
+        + $"base={Core.Log.BaseIndex} last={Core.Log.LastIndex}:{Core.Log.LastTerm} members=("
+        + string.Join(' ', Core.Membership.Members.Select(m =>
+            $"{m.Id}{(m.IsVoter ? "" : "-")}{(m.IsOutgoing ? "+" : "")}{(m.IsPending ? "?" : "")}={m.Incarnation}"))
+        + ")";
 
     public void Tick() => Turn(TimePassed.Instance);
 
@@ -160,11 +164,11 @@ internal sealed class CoreNode
         Turn(new SnapshotInstalled(installed.Metadata));
     }
 
-    /// <summary>The term of the durable entry at an index. -1 if it is unknown.</summary>
+    /// <summary>The term of the durable entry at an index, or -1 if it is unknown.</summary>
     public long DurableTermAt(long index) =>
         index == Base.Index ? Base.Term : index > Base.Index && index <= DurableIndex ? Entries[(int)(index - Base.Index - 1)].Term : -1;
 
-    /// <summary>Finishes the oldest work of the disk, sends the messages that waited for it, and notifies the core.</summary>
+    /// <summary>Completes the oldest disk write, sends the messages that waited for it, and notifies the core.</summary>
     public Persisted SyncOne()
     {
         var done = WriteOne();
@@ -172,7 +176,7 @@ internal sealed class CoreNode
         return done;
     }
 
-    /// <summary>Finishes the oldest work of the disk and sends the messages that waited for it. The core is not notified yet.</summary>
+    /// <summary>Completes the oldest disk write and sends the messages that waited for it. The core is not notified yet.</summary>
     public Persisted WriteOne()
     {
         var persist = _disk.Dequeue();
@@ -187,11 +191,11 @@ internal sealed class CoreNode
         if (persist.TruncateFrom > 0) Entries.RemoveAll(e => e.Index >= persist.TruncateFrom);
         foreach (var entry in persist.Entries)
         {
-            entry.Index.ShouldBe(DurableIndex + 1, "the entries for the disk have no gaps");
+            entry.Index.ShouldBe(DurableIndex + 1, "persisted entries must be contiguous");
             Entries.Add(entry);
         }
 
-        DurableIndex.ShouldBe(persist.LastIndex, "each batch for the disk has the index after which the log ends");
+        DurableIndex.ShouldBe(persist.LastIndex, "a batch must report the last index of the resulting log");
         _cluster.Send(this, persist.OnceDurable);
         return new(persist.LastIndex, persist.Generation, persist.Sequence);
     }

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Tests.Harness;
 
-/// <summary>Creates messages of a simulated member to a real core.</summary>
+/// <summary>Creates the messages that a simulated member sends to a real core.</summary>
 internal sealed record Peer(int Number, CoreNode Node)
 {
     public MemberId Id => CoreCluster.Id(Number);
@@ -13,7 +13,8 @@ internal sealed record Peer(int Number, CoreNode Node)
     public RequestVote AsksVote(long term, long lastIndex = 0, long lastTerm = 0, bool isPreVote = false, bool isTransfer = false) =>
         new(0, Id, Node.Id, term, Incarnation, lastIndex, lastTerm, isPreVote, isTransfer);
 
-    public RequestVote AsksPreVote(long term, long lastIndex = 0, long lastTerm = 0) => AsksVote(term, lastIndex, lastTerm, isPreVote: true);
+    public RequestVote AsksPreVote(long term, long lastIndex = 0, long lastTerm = 0) =>
+        AsksVote(term, lastIndex, lastTerm, isPreVote: true);
 
     public RequestVoteReply Votes(long term, bool isGranted = true, bool isPreVote = false, long? requestTerm = null) =>
         new(0, Id, Node.Id, term, Incarnation, requestTerm ?? term, isGranted, isPreVote);

@@ -37,7 +37,7 @@ internal static class SlowFollowers
         }
     }
 
-    /// <summary>Commits and applies more entries with the other follower, member 2.</summary>
+    /// <summary>Commits and applies more entries, acknowledged only by the healthy follower, member 2.</summary>
     public static void Write(CoreNode node, params long[] requestIds)
     {
         node.Propose(requestIds);

@@ -18,7 +18,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
-    public void Another_seed_gives_other_deadlines()
+    public void Different_seeds_give_different_deadlines()
     {
         var waits = Enumerable.Range(0, 20).Select(seed =>
         {

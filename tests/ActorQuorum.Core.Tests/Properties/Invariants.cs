@@ -5,7 +5,9 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
-/// <summary>Checks the guarantees of Raft (figure 3) and of docs/deviations.md after every turn of every node. Throws if one is violated.</summary>
+/// <summary>
+/// Checks the guarantees of Raft (figure 3) and of docs/deviations.md after every turn of every node. Throws if one is violated.
+/// </summary>
 internal sealed class Invariants
 {
     private readonly CoreCluster _cluster;
@@ -39,13 +41,18 @@ internal sealed class Invariants
     private void SnapshotEqualsLog(CoreNode node)
     {
         Installed++;
-        Check(node.Applied.Count == node.Snapshot.Index, $"the snapshot of {node.Id} holds {node.Applied.Count} entries up to {node.Snapshot.Index}");
+        Check(
+            node.Applied.Count == node.Snapshot.Index,
+            $"the snapshot of {node.Id} holds {node.Applied.Count} entries up to {node.Snapshot.Index}");
         foreach (var entry in node.Applied)
-            Check(_committed.TryGetValue(entry.Index, out var known) && known.Entry == TextOf(entry), $"the snapshot of {node.Id} differs at {entry.Index}");
+            Check(
+                _committed.TryGetValue(entry.Index, out var known) && known.Entry == TextOf(entry),
+                $"the snapshot of {node.Id} differs at {entry.Index}");
         var mark = SnapshotMetadata.None.After([.. node.Applied]);
         Check(
-            node.Snapshot.Membership.Encode().AsSpan().SequenceEqual(mark.Membership.Encode()) && node.Snapshot.Founding.AsSpan().SequenceEqual(mark.Founding.AsSpan()),
-            $"the snapshot of {node.Id} has another configuration than the log");
+            node.Snapshot.Membership.Encode().AsSpan().SequenceEqual(mark.Membership.Encode())
+                && node.Snapshot.Founding.AsSpan().SequenceEqual(mark.Founding.AsSpan()),
+            $"the snapshot of {node.Id} has a different configuration from the log");
     }
 
     public int ReadsConfirmed { get; private set; }
@@ -78,8 +85,8 @@ internal sealed class Invariants
     private void TurnEnded(CoreNode node)
     {
         var last = _last.GetValueOrDefault(node, (node.State.Term, 0, 0, 0, []));
-        Check(node.Term >= last.Term, $"{node.Id}: the term falls from {last.Term} to {node.Term}");
-        Check(node.CommitIndex >= last.Commit, $"{node.Id}: commit index falls from {last.Commit} to {node.CommitIndex}");
+        Check(node.Term >= last.Term, $"{node.Id}: the term decreased from {last.Term} to {node.Term}");
+        Check(node.CommitIndex >= last.Commit, $"{node.Id}: commit index decreased from {last.Commit} to {node.CommitIndex}");
         CommitsAgree(node, last.Commit);
         ReadsAreFresh(node, last.Reads);
         foreach (var change in node.RoleChanges.Skip(last.Roles)) ElectedByMajority(node, change);
@@ -92,24 +99,29 @@ internal sealed class Invariants
     {
         var self = (node.Id, node.Options.Incarnation);
         if (!_leaders.TryAdd(node.Term, self)) Check(_leaders[node.Term] == self, $"two leaders in term {node.Term}");
-        Check(node.State.Term == node.Term && node.State.Vote == node.Id && node.State.Proven, $"{node.Id} leads before its term is durable");
+        Check(
+            node.State.Term == node.Term && node.State.Vote == node.Id && node.State.Proven,
+            $"{node.Id} became the leader before its term was durable");
         foreach (var (index, (entry, knownInTerm)) in _committed)
             if (knownInTerm < node.Term && index > node.Core.Log.BaseIndex)
                 Check(
                     index <= node.Core.Log.LastIndex && TextOf(node.Core.Log[index]) == entry,
-                    $"leader completeness: {node.Id} leads term {node.Term} without {index}, committed by term {knownInTerm}");
+                    $"leader completeness: {node.Id} won term {node.Term} without entry {index}, committed by term {knownInTerm}");
         foreach (var entry in lastTerm == node.Term ? lastLog : [])
             Check(
-                entry.Index <= node.Core.Log.BaseIndex || (entry.Index <= node.Core.Log.LastIndex && ReferenceEquals(node.Core.Log[entry.Index], entry)),
+                entry.Index <= node.Core.Log.BaseIndex
+                    || (entry.Index <= node.Core.Log.LastIndex && ReferenceEquals(node.Core.Log[entry.Index], entry)),
                 $"leader {node.Id} overwrote its log");
         Check(
-            node.LogEntries.Count(e => e.Kind == EntryKind.Configuration && e.Index > node.CommitIndex) <= 1 || node.CommitIndex < FirstOf(node),
+            node.LogEntries.Count(e => e.Kind == EntryKind.Configuration && e.Index > node.CommitIndex) <= 1
+                || node.CommitIndex < FirstOf(node),
             $"leader {node.Id} has two unfinished membership changes");
         return [.. node.LogEntries];
     }
 
     /// <summary>The first entry of the leader's term. Before it is committed, the log can have several inherited configurations.</summary>
-    private static long FirstOf(CoreNode leader) => leader.LogEntries.FirstOrDefault(e => e.Term == leader.Term)?.Index ?? leader.Core.Log.BaseIndex;
+    private static long FirstOf(CoreNode leader) =>
+        leader.LogEntries.FirstOrDefault(e => e.Term == leader.Term)?.Index ?? leader.Core.Log.BaseIndex;
 
     /// <summary>
     /// Raft §6: a leader has the votes of a majority of each current configuration. This method reads the configurations from the log.
@@ -121,8 +133,9 @@ internal sealed class Invariants
             ? Membership.Decode(entry.Payload.Span)
             : node.Snapshot.Membership;
         if (membership.Members.IsEmpty) return;
-        Check(IsMajority(change.Votes, membership.Voters), $"{node.Id} leads term {change.Term} without a majority");
-        if (!membership.Outgoing.IsEmpty) Check(IsMajority(change.Votes, membership.Outgoing), $"{node.Id} leads term {change.Term} without a majority of C_old");
+        Check(IsMajority(change.Votes, membership.Voters), $"{node.Id} won term {change.Term} without a majority");
+        if (!membership.Outgoing.IsEmpty)
+            Check(IsMajority(change.Votes, membership.Outgoing), $"{node.Id} won term {change.Term} without a majority of C_old");
     }
 
     private static bool IsMajority(IEnumerable<MemberId> voted, IReadOnlyCollection<Voter> voters) =>
@@ -137,12 +150,14 @@ internal sealed class Invariants
         if (_configurations.Keys.Where(i => i < index).DefaultIfEmpty(-1).Max() is var at && at < 0) return;
         var (before, after) = (_configurations[at], _configurations[index]);
         Check(
-            (after.IsJoint && !before.IsJoint && Same(after.Outgoing, before.Voters)) || (!after.IsJoint && Same(after.Voters, before.Voters)),
+            (after.IsJoint && !before.IsJoint && Same(after.Outgoing, before.Voters))
+                || (!after.IsJoint && Same(after.Voters, before.Voters)),
             $"the configuration at {index} does not follow the one at {at}");
         Joints += after.IsJoint ? 1 : 0;
     }
 
-    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) => some.Select(m => m.Id).SequenceEqual(others.Select(m => m.Id));
+    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) =>
+        some.Select(m => m.Id).SequenceEqual(others.Select(m => m.Id));
 
     private void CommitsAgree(CoreNode node, long from)
     {
@@ -150,7 +165,8 @@ internal sealed class Invariants
         {
             ConfigurationsFollow(index, node.Core.Log[index]);
             var text = TextOf(node.Core.Log[index]);
-            if (!_committed.TryAdd(index, (text, node.Term))) Check(_committed[index].Entry == text, $"two entries are committed at {index}");
+            if (!_committed.TryAdd(index, (text, node.Term)))
+                Check(_committed[index].Entry == text, $"two different entries are committed at {index}");
         }
     }
 
@@ -160,7 +176,9 @@ internal sealed class Invariants
         foreach (var id in read.RequestIds)
         {
             ReadsConfirmed++;
-            Check(read.Index >= _readFloors[id], $"read {id} at {read.Index} misses what was committed before it began, up to {_readFloors[id]}");
+            Check(
+                read.Index >= _readFloors[id],
+                $"read {id} at {read.Index} is stale: entries up to {_readFloors[id]} were committed before it began");
         }
     }
 
@@ -174,7 +192,7 @@ internal sealed class Invariants
             $"{node.Id} applies {entry.Index}, which is not durable");
     }
 
-    /// <summary>A message only contains durable facts.</summary>
+    /// <summary>A message may depend only on durable state.</summary>
     private void Sent(CoreNode node, RaftMessage message)
     {
         var state = node.State;
@@ -183,14 +201,15 @@ internal sealed class Invariants
         var holds = message switch
         {
             RequestVote { IsPreVote: false } => state.Term > message.Term || state.Vote == node.Id,
-            RequestVoteReply { IsPreVote: false, IsGranted: true } => state.Proven && (state.Term > message.Term || state.Vote == message.To),
+            RequestVoteReply { IsPreVote: false, IsGranted: true } =>
+                state.Proven && (state.Term > message.Term || state.Vote == message.To),
             AppendEntriesReply { IsSuccess: true } reply => HoldsDurably(node, reply) && (state.Proven || !reply.CanVote),
             AppendEntriesReply reply => state.Proven || !reply.CanVote,
             HeartbeatReply reply => state.Proven || !reply.CanVote,
             Introduction introduction => introduction.Phase != FoundingPhase.Proven || state.Proven,
             _ => true,
         };
-        Check(holds, $"{node.Id} sends a fact that is not durable: {message}");
+        Check(holds, $"{node.Id} sends a message that depends on state that is not durable: {message}");
     }
 
     private bool HoldsDurably(CoreNode node, AppendEntriesReply reply)

@@ -12,7 +12,7 @@ internal sealed partial class Schedule
     // With fewer than three voters, a lost disk could lose committed entries.
     private const int MinVoters = 3;
 
-    // Most membership changes would be refused without regular phases with a stable leader.
+    // Faults pause periodically, because most membership changes would be rejected without a stable leader.
     private const int StepsBetweenCalms = 250;
 
     private readonly bool _changesMembers;
@@ -38,11 +38,12 @@ internal sealed partial class Schedule
         }
     }
 
-    /// <summary>Any change, including some that are refused. Voters are only removed while enough remain.</summary>
+    /// <summary>Picks a change, which the leader may reject. Voters are only removed while enough remain.</summary>
     private MembershipChange AnyChange(int which)
     {
         var membership = Leader().Core.Membership;
-        var strangers = Enumerable.Range(1, MaxNodes).Where(n => membership.Find(CoreCluster.Id(n)) is null).Select(CoreCluster.NewcomerOf).ToList();
+        var strangers = Enumerable.Range(1, MaxNodes)
+            .Where(n => membership.Find(CoreCluster.Id(n)) is null).Select(CoreCluster.NewcomerOf).ToList();
         var learners = membership.Learners.Select(m => m.Id).ToList();
         var timeout = TimeSpan.FromMilliseconds(500 + (which / 64 % 4 * 1000));
         return (which / 8 % 5) switch

@@ -10,10 +10,10 @@ internal sealed partial class Schedule
 {
     private const int NetworkLimit = 80;
 
-    // Very old messages would have no effect, so a message can only overtake this many.
+    // Very old messages would have no effect, so a message can overtake at most this many others.
     private const int ReorderLimit = 12;
 
-    // A comparison of all logs takes half of the run time, and a difference between two logs remains for a while.
+    // Comparing all logs after every step takes half of the run time. A mismatch persists long enough to be caught later.
     private const int StepsBetweenLogChecks = 8;
 
     private readonly CoreCluster _cluster;
@@ -148,7 +148,7 @@ internal sealed partial class Schedule
         node.Read(_requestId);
     }
 
-    /// <summary>Loses at most one disk at a time. No protocol can restore entries whose majority of disks is lost.</summary>
+    /// <summary>Loses at most one disk at a time. No protocol can restore entries after a majority has lost its disks.</summary>
     private void Wipe(CoreNode node)
     {
         if (CanLose(node)) node.Wipe();

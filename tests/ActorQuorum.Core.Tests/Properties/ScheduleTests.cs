@@ -5,9 +5,8 @@ using FsCheck.Fluent;
 namespace ActorQuorum.Core.Tests.Properties;
 
 /// <summary>
-/// Random sequences of messages, faults, ticks and disk operations. The guarantees of Raft hold all the time, and the cluster works again
-/// after the
-/// last fault.
+/// Runs random sequences of messages, faults, ticks and disk operations. Raft's guarantees must hold throughout, and the cluster
+/// must recover after the last fault.
 /// </summary>
 [Trait("Row", "CO-8")]
 public sealed class ScheduleTests
@@ -23,19 +22,20 @@ public sealed class ScheduleTests
     [InlineData(5, 20, 2000)]
     public void A_new_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
         Check(() => CoreCluster.Fresh(members), schedules, length, minElections: 1);
-/// <summary>
-/// The logs differ as before figure 8 (c). Each message has one entry, so entries of earlier terms are sent without one of the leader's
-/// term.
-/// </summary>
-    /// <summary>Logs that differ as before figure 8 (c), and one entry a message: earlier terms' entries travel without the leader's own.</summary>
+
+    /// <summary>
+    /// The logs diverge as they do just before figure 8 (c). Each message carries one entry, so entries from earlier terms are
+    /// replicated without an entry from the leader's own term.
+    /// </summary>
     [Fact]
     public void A_cluster_that_starts_as_in_figure_8_keeps_all_guarantees() =>
         Check(
             () => CoreCluster.Of(
-                5, n => n switch { 1 or 2 => [1, 2], 5 => [1, 3], _ => [1] }, _ => 3, o => o with { AppendSizeBytes = 1, AppendWindow = 2 }),
+                5, n => n switch { 1 or 2 => [1, 2], 5 => [1, 3], _ => [1] }, _ => 3,
+                o => o with { AppendSizeBytes = 1, AppendWindow = 2 }),
             schedules: 40, length: 1500, minElections: 40);
-/// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
-    /// <summary>Members come and go, disks are lost on the way, logs are compacted, and who is behind gets a snapshot.</summary>
+
+    /// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
     [Theory]
     [Trait("Row", "CO-3")]
     [InlineData(0, 40)]
@@ -50,8 +50,8 @@ public sealed class ScheduleTests
                 joints += schedule.Invariants.Joints;
                 installed += schedule.Invariants.Installed;
             });
-        joints.ShouldBeGreaterThan(schedules * 2, "schedules without changed voters prove little");
-        installed.ShouldBeGreaterThan(schedules * 2, $"{joints} joint");
+        joints.ShouldBeGreaterThan(schedules * 2, "schedules that never change the voters prove little");
+        installed.ShouldBeGreaterThan(schedules * 2, $"too few snapshots were installed ({joints} joint configurations)");
     }
 
     private static void Check(
@@ -79,8 +79,8 @@ public sealed class ScheduleTests
             reads.ShouldBeGreaterThan(0);
         }
     }
-/// <summary>Removes halves and then smaller parts, so that a failing schedule becomes short enough to read.</summary>
-    /// <summary>Shrinking by halves and pieces: a failing schedule is short enough to read.</summary>
+
+    /// <summary>Removes halves and then smaller parts, so that a failing schedule becomes short enough to read.</summary>
     private static IEnumerable<int[]> Shorter(int[] numbers)
     {
         for (var piece = numbers.Length / 2; piece > 0; piece /= 2)

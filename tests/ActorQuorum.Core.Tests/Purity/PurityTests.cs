@@ -48,14 +48,20 @@ public sealed class PurityTests
     {
         var suppressing = Directory.EnumerateFiles(CoreFolder, "*.cs", SearchOption.AllDirectories)
             .Where(f => !f.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
-            .Where(f => File.ReadAllText(f) is var text && (text.Contains("#pragma warning", StringComparison.Ordinal) || text.Contains("SuppressMessage", StringComparison.Ordinal)));
+            .Where(f => File.ReadAllText(f) is var text
+                && (text.Contains("#pragma warning", StringComparison.Ordinal)
+                    || text.Contains("SuppressMessage", StringComparison.Ordinal)));
         suppressing.ShouldBeEmpty();
     }
 
     [Fact]
     public void The_core_references_only_the_base_library()
     {
-        string[] allowed = ["System.Runtime", "System.Collections", "System.Collections.Immutable", "System.Linq", "System.Memory", "System.Runtime.InteropServices"];
+        string[] allowed =
+        [
+            "System.Runtime", "System.Collections", "System.Collections.Immutable", "System.Linq", "System.Memory",
+            "System.Runtime.InteropServices",
+        ];
         var references = typeof(RaftCore).Assembly.GetReferencedAssemblies().Select(r => r.Name!).ToList();
         references.ShouldNotBeEmpty();
         references.Except(allowed).ShouldBeEmpty();

@@ -3,12 +3,12 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft;
 
-/// <summary>Known bugs of other Raft implementations with actors (last section of the reference systems).</summary>
+/// <summary>Guards against bugs that are known from other actor-based Raft implementations.</summary>
 [Trait("Row", "Actor bugs")]
 public sealed class ActorBugsTests
 {
     [Fact]
-    public void Two_votes_of_one_follower_count_once()
+    public void Two_votes_from_one_follower_count_once()
     {
         var node = CoreCluster.Of(5)[1];
         Candidates.MakeCandidate(node);
@@ -18,7 +18,7 @@ public sealed class ActorBugsTests
     }
 
     [Fact]
-    public void Two_pre_votes_of_one_follower_count_once()
+    public void Two_pre_votes_from_one_follower_count_once()
     {
         var node = CoreCluster.Of(5)[1];
         Candidates.MakePreCandidate(node);
@@ -35,7 +35,7 @@ public sealed class ActorBugsTests
         node.Hear(node.Peer(2).Votes(4));
         node.Hear(node.Peer(3).Votes(4, requestTerm: 3));
         node.Hear(node.Peer(3).Votes(5, requestTerm: 4));
-        node.Role.ShouldBe(Role.Candidate, "votes of earlier terms");
+        node.Role.ShouldBe(Role.Candidate, "votes from earlier terms do not count");
         node.Hear(node.Peer(2).Votes(6, isGranted: false, requestTerm: 5));
         node.Role.ShouldBe(Role.Follower);
         node.Term.ShouldBe(6);
@@ -50,11 +50,12 @@ public sealed class ActorBugsTests
 
         var leader = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(leader);
-        Should.Throw<InvariantViolationException>(() => leader.Hear(leader.Peer(3).Appends(1, 0, 0, []))).Message.ShouldContain("two leaders");
+        Should.Throw<InvariantViolationException>(() => leader.Hear(leader.Peer(3).Appends(1, 0, 0, [])))
+            .Message.ShouldContain("two leaders");
     }
 
     [Fact]
-    public void Two_candidates_of_one_term_cannot_both_win()
+    public void Two_candidates_in_the_same_term_cannot_both_win()
     {
         var cluster = CoreCluster.Of(3);
         Candidates.MakeCandidate(cluster[1]);
@@ -77,7 +78,7 @@ public sealed class ActorBugsTests
     }
 
     [Fact]
-    public void An_own_vote_that_becomes_durable_late_does_not_count_in_another_term()
+    public void A_self_vote_that_becomes_durable_late_does_not_count_in_another_term()
     {
         var node = CoreCluster.Of(2)[1];
         Candidates.MakeCandidate(node);
@@ -117,7 +118,7 @@ public sealed class ActorBugsTests
     }
 
     [Fact]
-    public void A_proposal_in_the_turn_of_the_election_is_replicated()
+    public void A_proposal_in_the_same_turn_as_the_winning_vote_is_replicated()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeCandidate(node);

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <summary>A command line of a trace, split into words. Words that no command reads are an error.</summary>
+/// <summary>A command line of a trace, split into words. Any word that the command does not consume is an error.</summary>
 internal sealed class TraceCommand
 {
     private readonly List<string> _words;
@@ -61,6 +61,6 @@ internal sealed class TraceCommand
 
     public void End()
     {
-        if (_words.Count > 0) throw new TraceException($"'{Name}' does not know what to do with '{string.Join(' ', _words)}'");
+        if (_words.Count > 0) throw new TraceException($"'{Name}' has unexpected arguments: '{string.Join(' ', _words)}'");
     }
 }

@@ -3,10 +3,7 @@ namespace ActorQuorum.Core.Tests.TraceRunner;
 /// <summary>Compares two texts line by line.</summary>
 internal static class TraceDiff
 {
-    /// <summary>
-    /// Returns all lines, with <c>-</c> before those that only the expected text has and <c>+</c> before those that only the printed text
-    /// has.
-    /// </summary>
+    /// <summary>Returns all lines, marking missing lines with <c>-</c> and unexpected lines with <c>+</c>.</summary>
     public static IEnumerable<string> Of(IReadOnlyList<string> expected, IReadOnlyList<string> actual)
     {
         var common = new int[expected.Count + 1, actual.Count + 1];

@@ -2,10 +2,7 @@ using System.Text;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <summary>A command of a trace and its expected output.</summary>
-/// <param name="Line">The line number of the command, starting with 1.</param>
-/// <param name="Command">The command line.</param>
-/// <param name="Expected">The lines after <c>----</c>.</param>
+/// <summary>A trace command, with its 1-based line number and its expected output.</summary>
 internal sealed record TraceBlock(int Line, string Command, IReadOnlyList<string> Expected);
 
 /// <summary>A trace in the format of docs/traces.md.</summary>
@@ -30,7 +27,7 @@ internal sealed class TraceFile
     {
         var carriageReturn = text.IndexOf('\r', StringComparison.Ordinal);
         if (carriageReturn >= 0)
-            throw At(name, 1 + text.AsSpan(0, carriageReturn).Count('\n'), "the file has a carriage return, but the lines of a trace must end with a line feed only");
+            throw At(name, 1 + text.AsSpan(0, carriageReturn).Count('\n'), "the file contains a carriage return; use LF line endings");
         if (!text.EndsWith('\n')) throw At(name, 1 + text.Count(c => c == '\n'), "the last line does not end in a line feed");
         var lines = text[..^1].Split('\n');
         var blocks = new List<TraceBlock>();
@@ -86,7 +83,7 @@ internal sealed class TraceFile
         return text.ToString();
     }
 
-    /// <summary>Returns the differences between the printed and the expected output. Null if there are none.</summary>
+    /// <summary>Returns the differences between the actual and the expected output, or null if there are none.</summary>
     public string? Differences(IReadOnlyList<IReadOnlyList<string>> outputs)
     {
         var text = new StringBuilder();

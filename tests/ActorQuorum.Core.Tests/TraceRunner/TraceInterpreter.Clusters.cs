@@ -4,12 +4,12 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
 /// <content>
-/// The commands that move a node between clusters. A core does not know the id of its cluster, so this class keeps clusters apart, like the
-/// transport.
+/// The commands that move a node between clusters. A core does not know its cluster id, so the interpreter drops messages between
+/// clusters, as the real transport does.
 /// </content>
 internal sealed partial class TraceInterpreter
 {
-    /// <summary>The founder of the cluster to which a data directory belongs. The first cluster has no founder here.</summary>
+    /// <summary>Maps each data directory to the founder of its cluster. Directories of the original cluster have no entry.</summary>
     private readonly Dictionary<(MemberId Member, ulong Incarnation), MemberId> _founders = [];
 
     private MemberId ClusterOf(CoreNode node) => ClusterOf(node.Id, node.Options.Incarnation);
@@ -31,13 +31,13 @@ internal sealed partial class TraceInterpreter
     {
         var node = NextNode(command);
         DemandDown(node);
-        if (node.DurableIndex == 0) throw new TraceException($"{Name(node)} holds no entry: there is nothing to go on with");
+        if (node.DurableIndex == 0) throw new TraceException($"{Name(node)} cannot go solo because its log is empty");
         var before = node.Options.Incarnation;
         node = node.MakeSolo();
         PutInto(node, node.Id);
         _report.Cause(
-            $"{Name(node)} is a cluster of one, incarnation {node.Options.Incarnation} instead of {before}: term={node.Term} vote={_text.Vote(node.Core.Vote)} "
-            + TraceText.Log(node.Snapshot, node.Entries));
+            $"{Name(node)} is a cluster of one, incarnation {node.Options.Incarnation} instead of {before}: "
+            + $"term={node.Term} vote={_text.Vote(node.Core.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}");
     }
 
     private void Reset(TraceCommand command)
@@ -46,7 +46,8 @@ internal sealed partial class TraceInterpreter
         DemandDown(node);
         var before = node.Options.Incarnation;
         node = node.Reset();
-        _report.Cause($"{Name(node)} has forgotten everything, incarnation {node.Options.Incarnation} instead of {before}, and founds nothing");
+        _report.Cause(
+            $"{Name(node)} has forgotten everything, incarnation {node.Options.Incarnation} instead of {before}, and founds nothing");
     }
 
     private void DemandDown(CoreNode node)

@@ -49,7 +49,7 @@ internal sealed partial class TraceInterpreter
 
     private void AddNodes(TraceCommand command)
     {
-        if (_cluster is not null) throw new TraceException("all nodes are added before the first other command");
+        if (_cluster is not null) throw new TraceException("'add-nodes' must come before all other commands");
         foreach (var line in _nodes.Add(command)) _report.Line(line);
     }
 
@@ -70,7 +70,7 @@ internal sealed partial class TraceInterpreter
     private void Write(TraceCommand command)
     {
         var node = NextLiveNode(command);
-        if (!node.Disk.TryPeekSequence(out var sequence)) throw new TraceException($"the disk of {Name(node)} has nothing to do");
+        if (!node.Disk.TryPeekSequence(out var sequence)) throw new TraceException($"the disk of {Name(node)} has no pending write");
         _report.Cause($"{Name(node)}: disk #{sequence} is durable, not yet known to {Name(node)}");
         if (!_unread.TryGetValue(node.Id, out var queue)) _unread[node.Id] = queue = new();
         queue.Enqueue(Write(node));
@@ -79,7 +79,7 @@ internal sealed partial class TraceInterpreter
     private void Acknowledge(TraceCommand command)
     {
         var node = NextLiveNode(command);
-        if (!Acknowledge(node)) throw new TraceException($"nothing that the disk of {Name(node)} wrote is unknown to it; 'write' first");
+        if (!Acknowledge(node)) throw new TraceException($"{Name(node)} has no completed write to acknowledge; 'write' first");
     }
 
     private Func<RaftMessage, bool> Which(TraceCommand command)
@@ -88,7 +88,7 @@ internal sealed partial class TraceInterpreter
         var to = command.Option("to") is { } receiver ? NodeOf(receiver).Id : MemberId.None;
         var kind = command.Option("kind")?.Trim('(', ')');
         if (kind is not null && !TraceText.Kinds.Contains(kind))
-            throw new TraceException($"no message is of the kind '{kind}'; the kinds are: {string.Join(", ", TraceText.Kinds)}");
+            throw new TraceException($"unknown message kind '{kind}'; the kinds are: {string.Join(", ", TraceText.Kinds)}");
         return m => (from.IsNone || m.From == from) && (to.IsNone || m.To == to) && (kind is null || TraceText.Kind(m) == kind);
     }
 
@@ -161,7 +161,7 @@ internal sealed partial class TraceInterpreter
     private void Campaign(TraceCommand command)
     {
         var node = NextLiveNode(command);
-        if (node.Role == Role.Leader) throw new TraceException($"{Name(node)} leads: it has no election deadline");
+        if (node.Role == Role.Leader) throw new TraceException($"{Name(node)} is the leader, so it has no election deadline");
         var before = node.RoleChanges.Count;
         _report.Cause($"{Name(node)} waits until its election deadline");
         bool IsWaiting() => !node.RoleChanges.Skip(before).Any(c => c.Cause == RoleCause.LeaderSilent);
@@ -171,7 +171,7 @@ internal sealed partial class TraceInterpreter
     private void SendHeartbeat(TraceCommand command)
     {
         var node = NextLiveNode(command);
-        if (node.Role != Role.Leader) throw new TraceException($"{Name(node)} does not lead: only a leader sends heartbeats");
+        if (node.Role != Role.Leader) throw new TraceException($"{Name(node)} is not the leader, so it sends no heartbeats");
         bool IsWaiting() => !Cluster.Network.Any(m => m is Heartbeat && m.From == node.Id);
         Cluster.Network.RemoveAll(m => m is Heartbeat && m.From == node.Id);
         _report.Cause($"{Name(node)} waits until its heartbeat is due");
@@ -221,7 +221,8 @@ internal sealed partial class TraceInterpreter
         var node = NextNode(command);
         DemandDown(node);
         node = node.Restart();
-        _report.Cause($"{Name(node)} finds term={node.Term} vote={_text.Vote(node.Core.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}");
+        _report.Cause(
+            $"{Name(node)} finds term={node.Term} vote={_text.Vote(node.Core.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}");
     }
 
     private void Wipe(TraceCommand command)
@@ -244,11 +245,13 @@ internal sealed partial class TraceInterpreter
     {
         var (state, name) = (node.State, Name(node));
         var cluster = ClusterOf(node) is { IsNone: false } founder ? $" cluster-of={_nodes.NameOf(founder)}" : "";
-        if (!node.IsUp) return $"{name} down{cluster}: term={state.Term} vote={_text.Vote(state.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}";
+        if (!node.IsUp)
+            return $"{name} down{cluster}: term={state.Term} vote={_text.Vote(state.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}";
         var core = node.Core;
         var flags = (core.CanVote ? "" : " unproven") + (_isolated.Contains(node.Id) ? " cut-off" : "") + cluster;
         return $"{name} {TraceText.Role(core.Role)}{flags}: term={core.Term} vote={_text.Vote(core.Vote)} leader={_text.Vote(core.Leader)} "
-            + $"commit={core.CommitIndex} applied={core.AppliedIndex} durable={core.Log.DurableIndex} {TraceText.Log(node.Snapshot, node.LogEntries)}";
+            + $"commit={core.CommitIndex} applied={core.AppliedIndex} durable={core.Log.DurableIndex} "
+            + TraceText.Log(node.Snapshot, node.LogEntries);
     }
 
     private void Log(TraceCommand command)
@@ -256,7 +259,7 @@ internal sealed partial class TraceInterpreter
         foreach (var node in NodesOf(command)) _report.Line($"{Name(node)}: {_text.Contents(node.IsUp ? node.LogEntries : node.Entries)}");
     }
 
-    /// <summary>Advances the time of one node until an event. The time depends on the seed, so it is not printed.</summary>
+    /// <summary>Advances one node's clock until an event occurs. The duration depends on the seed, so it is not printed.</summary>
     private void PassSilently(TimeSpan most, CoreNode node, Func<bool> isWaiting)
     {
         for (var end = Cluster.Now + most; Cluster.Now < end && isWaiting();)
@@ -272,10 +275,10 @@ internal sealed partial class TraceInterpreter
         {
             [.. var number, 'm', 's'] => TimeSpan.FromMilliseconds(TraceNodes.Number(number, (long)MaxTime.TotalMilliseconds)),
             [.. var number, 's'] => TimeSpan.FromSeconds(TraceNodes.Number(number, (long)MaxTime.TotalSeconds)),
-            _ => throw new TraceException($"'{word}' is no time such as 300ms or 2s"),
+            _ => throw new TraceException($"'{word}' is not a duration such as 300ms or 2s"),
         };
         return time > TimeSpan.Zero && time.Ticks % CoreCluster.TickTime.Ticks == 0
             ? time
-            : throw new TraceException($"time passes in ticks of {CoreCluster.TickTime.TotalMilliseconds}ms, so '{word}' cannot");
+            : throw new TraceException($"'{word}' must be a positive multiple of {CoreCluster.TickTime.TotalMilliseconds}ms");
     }
 }

@@ -20,9 +20,11 @@ internal sealed partial class TraceInterpreter
     private void Learn(TraceCommand command) =>
         Change(command, "learn", newcomers => new AddLearners([.. newcomers.Select(CoreCluster.NewcomerOf)]), mayBeNew: true);
 
-    private void Promote(TraceCommand command) => Change(command, "promote", members => new PromoteMembers([.. members.Select(CoreCluster.Id)]));
+    private void Promote(TraceCommand command) =>
+        Change(command, "promote", members => new PromoteMembers([.. members.Select(CoreCluster.Id)]));
 
-    private void Detach(TraceCommand command) => Change(command, "detach", members => new DetachMembers([.. members.Select(CoreCluster.Id)]));
+    private void Detach(TraceCommand command) =>
+        Change(command, "detach", members => new DetachMembers([.. members.Select(CoreCluster.Id)]));
 
     private void Change(TraceCommand command, string verb, Func<IEnumerable<int>, MembershipChange> change, bool mayBeNew = false)
     {
@@ -50,7 +52,8 @@ internal sealed partial class TraceInterpreter
         var name = command.Next("a node");
         if (!_nodes.Has(name)) throw new TraceException($"no node is named '{name}'; 'attach' or 'learn' it first");
         var node = NodeOf(name);
-        if (node.IsUp || node.State != HardState.Initial) throw new TraceException($"{name} has run before; 'restart {name}' or 'wipe {name}'");
+        if (node.IsUp || node.State != HardState.Initial)
+            throw new TraceException($"{name} has run before; use 'restart {name}' or 'wipe {name}'");
         Cluster.Replace(node, DurableState.Empty, node.Options.Incarnation);
         _report.Cause($"{name} starts with an empty disk, and founds nothing");
     }
@@ -58,7 +61,7 @@ internal sealed partial class TraceInterpreter
     private void TakeSnapshot(TraceCommand command)
     {
         var node = NextLiveNode(command);
-        if (node.Applied.Count <= node.Snapshot.Index) throw new TraceException($"{Name(node)} has applied nothing behind its snapshot");
+        if (node.Applied.Count <= node.Snapshot.Index) throw new TraceException($"{Name(node)} has applied nothing since its snapshot");
         _report.Cause($"{Name(node)} has a durable snapshot up to {node.Applied[^1].Index}:{node.Applied[^1].Term}");
         node.TakeSnapshot();
         FinishTurn(node);
@@ -79,7 +82,8 @@ internal sealed partial class TraceInterpreter
                 continue;
             }
 
-            _report.Cause($"{Name(node)} has the snapshot of {Name(transfer.From)} up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
+            _report.Cause(
+                $"{Name(node)} has the snapshot of {Name(transfer.From)} up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
             node.Hear(transfer);
             FinishTurn(node);
             if (transfer.From.IsUp) Turn(transfer.From, new SnapshotSent(transfer.To, transfer.Metadata));
@@ -99,7 +103,9 @@ internal sealed partial class TraceInterpreter
 
     private void Lose(SnapshotTransfer transfer)
     {
-        _report.Cause($"lost from {Name(transfer.From)} to {_nodes.NameOf(transfer.To)}: the snapshot up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
+        _report.Cause(
+            $"lost from {Name(transfer.From)} to {_nodes.NameOf(transfer.To)}: "
+            + $"the snapshot up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
         if (transfer.From.IsUp) Turn(transfer.From, new SnapshotFailed(transfer.To));
     }
 
@@ -111,8 +117,9 @@ internal sealed partial class TraceInterpreter
     }
 }
 
-/// <summary>A snapshot transfer in the form of a message, for the commands that select messages.</summary>
+/// <summary>Represents a snapshot transfer as a message, so that message filters can be applied to it.</summary>
 internal static class TransferAsMessage
 {
-    public static RaftMessage AsMessage(this SnapshotTransfer transfer) => new TimeoutNow(0, transfer.From.Id, transfer.To, transfer.Term, 0);
+    public static RaftMessage AsMessage(this SnapshotTransfer transfer) =>
+        new TimeoutNow(0, transfer.From.Id, transfer.To, transfer.Term, 0);
 }

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <summary>The cluster of a trace, and the operations that several commands need.</summary>
+/// <summary>Runs trace commands against a cluster.</summary>
 internal sealed partial class TraceInterpreter
 {
     private const int MaxRounds = 1000;
@@ -21,7 +21,7 @@ internal sealed partial class TraceInterpreter
 
     public TraceInterpreter() => _text = new(_nodes.NameOf, () => _nodes.Founders);
 
-    /// <summary>The cluster. It starts with the first command after the nodes were added.</summary>
+    /// <summary>Created on first use, after all <c>add-nodes</c> commands.</summary>
     private CoreCluster Cluster => _cluster ??= Start();
 
     private TraceObserver Observer => _observer!;
@@ -41,7 +41,9 @@ internal sealed partial class TraceInterpreter
     private CoreCluster Start()
     {
         if (_nodes.Count == 0) throw new TraceException("there are no nodes; begin with 'add-nodes'");
-        var cluster = CoreCluster.From(_nodes.Count, _nodes.DurableOf, options => options with { AppendSizeBytes = _nodes.AppendBytes, TrailingEntries = _nodes.Trailing });
+        var cluster = CoreCluster.From(
+            _nodes.Count, _nodes.DurableOf,
+            options => options with { AppendSizeBytes = _nodes.AppendBytes, TrailingEntries = _nodes.Trailing });
         _observer = new(cluster, _report, _text, _nodes.NameOf) { IsDiskManual = node => _manualDisks.Contains(node.Id) };
         return cluster;
     }
@@ -64,7 +66,7 @@ internal sealed partial class TraceInterpreter
 
     private IReadOnlyList<CoreNode> NodesOf(TraceCommand command) => command.TryNext() is { } name ? [NodeOf(name)] : Cluster.Nodes;
 
-    /// <summary>Runs one turn, and then the work of the disk unless the trace controls the disk.</summary>
+    /// <summary>Runs one turn, and then completes its disk writes unless the disk is in manual mode.</summary>
     private void Turn(CoreNode node, RaftInput input)
     {
         node.Turn(input);
@@ -78,7 +80,7 @@ internal sealed partial class TraceInterpreter
         while (node.Disk.Count > 0) node.Turn(Write(node));
     }
 
-    /// <summary>Finishes the oldest work of a disk, and sends the messages that waited for it.</summary>
+    /// <summary>Completes the oldest disk write, and sends the messages that waited for it.</summary>
     private Persisted Write(CoreNode node)
     {
         var done = node.WriteOne();
@@ -86,7 +88,7 @@ internal sealed partial class TraceInterpreter
         return done;
     }
 
-    /// <summary>Finishes one step of a disk. Reports to the core come first, then writes.</summary>
+    /// <summary>Reports completed writes to the core, then completes all pending ones. Returns false if the disk was idle.</summary>
     private bool FinishDisk(CoreNode node)
     {
         var isWorking = false;
@@ -94,7 +96,8 @@ internal sealed partial class TraceInterpreter
         if (node.Installing is { } installing)
         {
             isWorking = true;
-            _report.Cause($"{Name(node)}: the snapshot up to {installing.Metadata.Index}:{installing.Metadata.Term} is durable and in force");
+            _report.Cause(
+                $"{Name(node)}: the snapshot up to {installing.Metadata.Index}:{installing.Metadata.Term} is durable and in force");
             node.Install();
         }
 
@@ -143,7 +146,8 @@ internal sealed partial class TraceInterpreter
 
     private void Lose(RaftMessage message) =>
         _report.Cause(
-            $"lost from {_nodes.NameOf(message.From)} to {_nodes.NameOf(message.To)}{(IsForeign(message) ? ", another cluster" : "")}: {_text.Message(message)}");
+            $"lost from {_nodes.NameOf(message.From)} to {_nodes.NameOf(message.To)}"
+            + $"{(IsForeign(message) ? ", another cluster" : "")}: {_text.Message(message)}");
 
     private void Stabilize(Func<RaftMessage, bool> which)
     {
@@ -155,10 +159,10 @@ internal sealed partial class TraceInterpreter
             if (Deliver(which) == 0 && !isWorking && !hasArrived) return;
         }
 
-        throw new TraceException($"the cluster does not come to rest within {MaxRounds} rounds");
+        throw new TraceException($"the cluster did not stabilize within {MaxRounds} rounds");
     }
 
-    /// <summary>Advances the time of some nodes in ticks until <paramref name="then"/> returns false.</summary>
+    /// <summary>Ticks the nodes for the given time, or until <paramref name="then"/> returns false.</summary>
     private void Pass(TimeSpan time, IReadOnlyList<CoreNode> nodes, Func<bool>? then = null)
     {
         var begin = Cluster.Now;
@@ -176,7 +180,6 @@ internal sealed partial class TraceInterpreter
     }
 }
 
-/// <summary>The order in which a trace lets a disk work.</summary>
 internal static class DiskQueue
 {
     public static bool TryPeekSequence(this IReadOnlyCollection<Persist> disk, out long sequence)

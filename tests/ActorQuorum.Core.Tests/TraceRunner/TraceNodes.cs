@@ -43,7 +43,8 @@ internal sealed class TraceNodes
         var termText = command.Option("term");
         if (command.Option("append-bytes") is { } bytes) AppendBytes = (int)Number(bytes, 1 << 20);
         if (command.Option("trailing") is { } trailing) Trailing = (int)Number(trailing, MaxEntries);
-        if (isFresh && (logText ?? termText) is not null) throw new TraceException("a fresh node has an empty disk, no log= or term=");
+        if (isFresh && (logText ?? termText) is not null)
+            throw new TraceException("a fresh node has an empty disk, so log= and term= are not allowed");
         var log = LogTerms(logText ?? "()");
         var lastTerm = log.Append(0).Max();
         var term = termText is null ? lastTerm : Number(termText, long.MaxValue);
@@ -57,8 +58,9 @@ internal sealed class TraceNodes
 
     public void AddJoining(string name)
     {
-        if (!IsName(name) && (name.Length != 1 || !char.IsAsciiDigit(name[0]))) throw new TraceException($"'{name}' is no name: a letter, then letters and digits, or one digit");
-        if (Count == MaxNodes) throw new TraceException($"a trace has {MaxNodes} nodes at most");
+        if (!IsName(name) && (name.Length != 1 || !char.IsAsciiDigit(name[0])))
+            throw new TraceException($"'{name}' is not a valid name: use a letter followed by letters and digits, or a single digit");
+        if (Count == MaxNodes) throw new TraceException($"a trace can have at most {MaxNodes} nodes");
         _nodes.Add((name, true, 0, []));
         _joining++;
     }
@@ -75,7 +77,7 @@ internal sealed class TraceNodes
     public static long Number(string word, long most) =>
         long.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= most
             ? number
-            : throw new TraceException($"'{word}' is no number from 0 to {most}");
+            : throw new TraceException($"'{word}' is not a number from 0 to {most}");
 
     private List<string> NewNames(TraceCommand command)
     {
@@ -85,8 +87,9 @@ internal sealed class TraceNodes
         if (names.Count == 1 && char.IsAsciiDigit(names[0][0]))
             names = [.. Enumerable.Range(Count + 1, (int)Number(names[0], MaxNodes)).Select(n => $"{n}")];
         else if (names.Find(n => !IsName(n)) is { } bad)
-            throw new TraceException($"'{bad}' is no name: a letter, then letters and digits; a number alone says how many nodes to add");
-        if (Count + names.Count > MaxNodes) throw new TraceException($"a trace has {MaxNodes} nodes at most");
+            throw new TraceException(
+                $"'{bad}' is not a valid name: use a letter followed by letters and digits, or pass only the number of nodes");
+        if (Count + names.Count > MaxNodes) throw new TraceException($"a trace can have at most {MaxNodes} nodes");
         for (var i = 0; i < names.Count; i++)
         {
             if (Names.Concat(names.Take(i)).Contains(names[i])) throw new TraceException($"there is already a node '{names[i]}'");
@@ -107,16 +110,17 @@ internal sealed class TraceNodes
 
     private static long[] LogTerms(string text)
     {
-        if (text is not ['(', .., ')']) throw new TraceException($"'log={text}' is no log such as log=(1-3:1 4:2)");
+        if (text is not ['(', .., ')']) throw new TraceException($"'log={text}' is not a log such as log=(1-3:1 4:2)");
         var terms = ImmutableArray.CreateBuilder<long>();
         foreach (var run in text[1..^1].Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             if (run.Split(':') is not [var indices, var termText] || indices.Split('-') is not { Length: 1 or 2 } range)
-                throw new TraceException($"'{run}' is no run of entries such as 4:2 or 1-3:1");
+                throw new TraceException($"'{run}' is not a run of entries such as 4:2 or 1-3:1");
             var (first, last) = (Number(range[0], MaxEntries), Number(range[^1], MaxEntries));
             if (first != terms.Count + 1 || last < first) throw new TraceException($"'{run}' does not follow entry {terms.Count}");
             var term = Number(termText, long.MaxValue);
-            if (term == 0 || term < terms.LastOrDefault()) throw new TraceException($"terms of a log begin at 1 and never fall: '{run}'");
+            if (term == 0 || term < terms.LastOrDefault())
+                throw new TraceException($"the terms in a log must begin at 1 and never decrease: '{run}'");
             for (var index = first; index <= last; index++) terms.Add(term);
         }
 

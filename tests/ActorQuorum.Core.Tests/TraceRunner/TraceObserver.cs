@@ -5,7 +5,7 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
 /// <summary>
-/// Prints the effects of each turn of each node: first the changes, then the messages that are sent at once, then the work for the disk.
+/// Prints the effects of each turn: state changes first, then the messages that are sent immediately, then disk writes.
 /// </summary>
 internal sealed class TraceObserver
 {
@@ -26,11 +26,11 @@ internal sealed class TraceObserver
     }
 
     /// <summary>
-    /// Whether the trace controls the disk of a node. Then each write has a number, and is printed with the messages that wait for it.
+    /// Whether a node's disk is in manual mode. If so, each write is printed with its number and the messages that wait for it.
     /// </summary>
     public required Func<CoreNode, bool> IsDiskManual { get; init; }
 
-    /// <summary>Prints the messages since the last call.</summary>
+    /// <summary>Prints the messages sent since the last call.</summary>
     public void ReportSent()
     {
         foreach (var message in _sent) _report.Detail($"sends {_nameOf(message.To)}: {_text.Message(message)}");
@@ -49,7 +49,8 @@ internal sealed class TraceObserver
 
     private void TurnEnded(CoreNode node)
     {
-        if (!_seen.TryGetValue(node, out var seen)) _seen[node] = seen = new() { Applied = (int)node.Snapshot.Index, CommitIndex = node.Snapshot.Index };
+        if (!_seen.TryGetValue(node, out var seen))
+            _seen[node] = seen = new() { Applied = (int)node.Snapshot.Index, CommitIndex = node.Snapshot.Index };
         var name = _nameOf(node.Id);
         foreach (var headline in Headlines(node, seen)) _report.Headline(name, headline);
         ReportSent();
@@ -80,7 +81,8 @@ internal sealed class TraceObserver
         foreach (var taken in node.Accepted.Skip(seen.Accepted))
             yield return $"takes request {taken.RequestId} as {taken.Index}:{taken.Term}";
         foreach (var id in node.Refused.Skip(seen.Refused)) yield return $"refuses request {id}";
-        foreach (var refused in node.ChangesRefused.Skip(seen.ChangesRefused)) yield return $"refuses request {refused.RequestId}: {refused.Text}";
+        foreach (var refused in node.ChangesRefused.Skip(seen.ChangesRefused))
+            yield return $"refuses request {refused.RequestId}: {refused.Text}";
         foreach (var configuration in Changed(node, seen)) yield return $"uses {configuration}";
         var commit = node.CommitIndex;
         if (commit > seen.CommitIndex) yield return $"commits up to {commit}:{node.Core.Log.TermAt(commit)}";
@@ -91,7 +93,7 @@ internal sealed class TraceObserver
         if (node.Applied.Count > seen.Applied) yield return $"applies {_text.Contents(node.Applied.Skip(seen.Applied))}";
     }
 
-    /// <summary>Returns the new configurations. One that only differs in data directories or in being committed is not printed.</summary>
+    /// <summary>Returns the new configurations, skipping those that differ only in incarnations or commit status.</summary>
     private IEnumerable<string> Changed(CoreNode node, PrintedState seen)
     {
         foreach (var configuration in node.Configurations.Skip(seen.Configurations))

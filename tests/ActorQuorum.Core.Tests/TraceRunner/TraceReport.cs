@@ -1,7 +1,7 @@
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
 /// <summary>
-/// The output of one command: each cause, followed by its effects with an indent. Quiet commands only print the main events.
+/// The output of one command: each cause, followed by its indented effects. Quiet commands only print the main events.
 /// </summary>
 internal sealed class TraceReport
 {

@@ -14,14 +14,14 @@ public sealed class TraceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_core_prints_the_output_of_the_trace(string name)
+    public void A_trace_produces_its_expected_output(string name)
     {
         var path = Path.Combine(TraceFolder.Traces, name);
         var trace = TraceFile.Parse(name, Read(path));
         var outputs = trace.Run();
         if (IsRewriting) File.WriteAllBytes(path, Encoding.UTF8.GetBytes(trace.WithOutput(outputs)));
         else if (trace.Differences(outputs) is { } differences)
-            Assert.Fail($"The core printed other output. If it is right, run with {RewriteVariable}=1 and review it.\n{differences}");
+            Assert.Fail($"The output differs. If that is intended, run with {RewriteVariable}=1 and review the diff.\n{differences}");
     }
 
     [Theory]
@@ -58,7 +58,8 @@ public sealed class TraceTests
         TraceFolder.Files().ShouldContain(Path.Combine(TraceFolder.Traces, scenario + ".txt"));
 
     [Fact]
-    public void Every_trace_starts_with_a_description() => TraceFolder.Files().ShouldAllBe(f => Read(f).StartsWith("# ", StringComparison.Ordinal));
+    public void Every_trace_starts_with_a_description() =>
+        TraceFolder.Files().ShouldAllBe(f => Read(f).StartsWith("# ", StringComparison.Ordinal));
 
     [Fact]
     public void Every_command_is_documented_and_used_in_a_trace()

@@ -42,7 +42,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         HeartbeatReply => "heartbeat heard",
         TimeoutNow => "timeout-now",
         Introduction => "introduction",
-        _ => throw new TraceException($"no words for a message {message.GetType().Name}"),
+        _ => throw new TraceException($"cannot format the message {message.GetType().Name}"),
     };
 
     public string RoleChange(RoleChange change) => $"becomes {Role(change.To)} {Of(change)}: {Cause(change)}";
@@ -61,7 +61,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         return string.Join(' ', words);
     }
 
-    /// <summary>The entries, with one name for a range with the same term: <c>1-3:1 4:2</c>.</summary>
+    /// <summary>Formats entries, collapsing each run with the same term into a range: <c>1-3:1 4:2</c>.</summary>
     public static string Names(IEnumerable<Entry> entries) => Runs(entries, _ => null);
 
     /// <summary>The durable state without the vote.</summary>
@@ -85,7 +85,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         RoleCause.QuorumLost => "no quorum heard",
         RoleCause.HandedOver => "leadership handed over",
         RoleCause.Detached => "no longer a member",
-        _ => throw new TraceException($"no words for {change.Cause}"),
+        _ => throw new TraceException($"cannot format the cause {change.Cause}"),
     };
 
     private string View(IEnumerable<Voter> view) => string.Join(' ', view.Select(m => $"{nameOf(m.Id)}={m.Incarnation}"));
@@ -101,7 +101,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
     public static string Log(SnapshotMetadata snapshot, IEnumerable<Entry> entries) =>
         $"{(snapshot.Index == 0 ? "" : $"snapshot={snapshot.Index}:{snapshot.Term} ")}log=({Names(entries)})";
 
-    /// <summary>The voters with their majorities, and the learners.</summary>
+    /// <summary>Formats the outgoing voters, the voters and the learners.</summary>
     public string Configuration(Membership membership)
     {
         var learners = membership.Learners.Select(m => nameOf(m.Id) + (m.IsPending ? "?" : "")).ToList();
@@ -110,7 +110,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
             + (learners.Count == 0 ? "" : $" learners=({string.Join(' ', learners)})");
     }
 
-    /// <summary>Lists only members with a new data directory, and those that are not founders.</summary>
+    /// <summary>Formats a configuration entry. If the members are still the founders, lists only their new incarnations.</summary>
     private string Bindings(Membership membership)
     {
         var isFounding = !membership.IsJoint && membership.Members.All(m => m.IsVoter)

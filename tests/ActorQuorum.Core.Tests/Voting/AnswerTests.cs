@@ -5,7 +5,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting;
 
 /// <summary>
-/// A peer counts as live if messages arrive in both directions. Each beat therefore echoes the last beat of the receiver.
+/// A peer counts as live only if messages flow in both directions. Each beat therefore echoes the last beat from its recipient.
 /// </summary>
 [Trait("Row", "QC-7")]
 public sealed class AnswerTests
@@ -34,7 +34,7 @@ public sealed class AnswerTests
     }
 
     [Fact]
-    public void A_peer_counts_after_its_answer()
+    public void A_peer_counts_once_it_has_answered()
     {
         Step(400, new PeerFound(A));
         Step(450, Beat(echoed: TimeSpan.Zero));
@@ -63,8 +63,8 @@ public sealed class AnswerTests
     }
 
     private MessageReceived Beat(TimeSpan echoed) => new(new Beat(
-        A.Id, B.Id, ++_sequence, TimeSpan.FromSeconds(50), echoed, VotingEpoch.None, MemberId.None, ClaimState.None, default, A.Id, VotingMetric.EarliestBirth, 0,
-        FormationId.None, 0, Participation.Ordinary, A.Id.Value));
+        A.Id, B.Id, ++_sequence, TimeSpan.FromSeconds(50), echoed, VotingEpoch.None, MemberId.None, ClaimState.None, default, A.Id,
+        VotingMetric.EarliestBirth, 0, FormationId.None, 0, Participation.Ordinary, A.Id.Value));
 
     private void Step(int ms, VotingInput input)
     {

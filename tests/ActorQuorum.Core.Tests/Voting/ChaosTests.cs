@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorQuorum.Core.Tests.Voting.Harness;
 
 namespace ActorQuorum.Core.Tests.Voting;
@@ -6,7 +7,7 @@ public sealed class ChaosTests
 {
     [Fact]
     [Trait("Row", "QC-14")]
-    public void Random_faults_never_cause_two_masters_and_afterwards_there_is_one()
+    public void Random_faults_never_cause_two_masters_and_one_is_elected_afterwards()
     {
         var failures = new List<string>();
         var (from, count) = Range();
@@ -28,6 +29,6 @@ public sealed class ChaosTests
 
     private static (ulong From, ulong Count) Range() =>
         Environment.GetEnvironmentVariable("VOTING_SEEDS")?.Split('+') is [var from, var count]
-            ? (ulong.Parse(from, System.Globalization.CultureInfo.InvariantCulture), ulong.Parse(count, System.Globalization.CultureInfo.InvariantCulture))
+            ? (ulong.Parse(from, CultureInfo.InvariantCulture), ulong.Parse(count, CultureInfo.InvariantCulture))
             : (1, 200);
 }

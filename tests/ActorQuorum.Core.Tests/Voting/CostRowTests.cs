@@ -4,14 +4,14 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Row QC-13 of the reference systems, and limits.</summary>
+/// <summary>Row QC-13 of the reference systems: the cost of an idle node. Also covers limits on members and settings.</summary>
 public sealed class CostRowTests
 {
     private readonly VotingCoreCluster _cluster = new();
 
     [Fact]
     [Trait("Row", "QC-13")]
-    public void An_idle_node_sends_one_message_per_peer_and_heartbeat()
+    public void An_idle_node_sends_one_message_per_peer_per_heartbeat()
     {
         _cluster.StartMany(4);
         _cluster.RunUntil(() => Agree("A", 4), 5, "four agree");
@@ -37,7 +37,8 @@ public sealed class CostRowTests
     {
         var options = new VotingOptions { Self = Member("A", "x", 1) };
         options.DriftBound.ShouldBe(0.23, 0.01);
-        Should.Throw<ArgumentException>(() => (options with { LostAfter = TimeSpan.FromMilliseconds(550) }).Checked()).Message.ShouldContain("two masters could act at the same time");
+        Should.Throw<ArgumentException>(() => (options with { LostAfter = TimeSpan.FromMilliseconds(550) }).Checked())
+            .Message.ShouldContain("two masters could act at the same time");
         Should.Throw<ArgumentException>(() => (options with { Heartbeat = TimeSpan.FromMilliseconds(300) }).Checked());
     }
 

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>A single damaged or forged message must not use up the numbers of epochs.</summary>
+/// <summary>A single damaged or forged message must not exhaust the epoch counter.</summary>
 [Trait("Row", "QC-14")]
 public sealed class CounterTests
 {
@@ -15,12 +15,13 @@ public sealed class CounterTests
     [Fact]
     public void A_beat_with_an_impossible_counter_does_not_prevent_later_elections() =>
         ElectAfter(to => new Beat(
-            Stranger.Id, to, 1, TimeSpan.FromSeconds(1), TimeSpan.Zero, VotingEpoch.None, MemberId.None, ClaimState.None, default, Stranger.Id,
-            VotingMetric.EarliestBirth, Poison, FormationId.None, 0, Participation.Ordinary, 0));
+            Stranger.Id, to, 1, TimeSpan.FromSeconds(1), TimeSpan.Zero, VotingEpoch.None, MemberId.None, ClaimState.None, default,
+            Stranger.Id, VotingMetric.EarliestBirth, Poison, FormationId.None, 0, Participation.Ordinary, 0));
 
     [Fact]
     public void A_roster_with_an_impossible_counter_does_not_prevent_later_elections() =>
-        ElectAfter(to => new RosterUpdate(Stranger.Id, to, 1, TimeSpan.FromSeconds(1), new(new(1, 1), Poison), ClaimState.Acting, Roster.Empty));
+        ElectAfter(to => new RosterUpdate(
+            Stranger.Id, to, 1, TimeSpan.FromSeconds(1), new(new(1, 1), Poison), ClaimState.Acting, Roster.Empty));
 
     [Fact]
     public void A_goodbye_with_an_impossible_counter_does_not_prevent_later_elections() =>
@@ -47,7 +48,7 @@ public sealed class CounterTests
 
         _cluster.RunFor(1);
         _cluster["A"].Crash();
-        _cluster.RunUntil(() => IsAgreed("B", 2), 5, "B follows A");
+        _cluster.RunUntil(() => IsAgreed("B", 2), 5, "B takes over from A");
         _cluster["B"].Core.ActingEpoch.Counter.ShouldBeLessThan(100);
     }
 

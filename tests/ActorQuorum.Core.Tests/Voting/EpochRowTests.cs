@@ -30,10 +30,10 @@ public sealed class EpochRowTests
         _cluster.Masters.Length.ShouldBe(2);
         var elder = _cluster["A"].Core.ActingEpoch;
         _cluster.Heal();
-        _cluster.RunUntil(() => Agree("A", 2), 5, "one formation");
+        _cluster.RunUntil(() => Agree("A", 2), 5, "the formations merge");
         _cluster["B"].Roles.Last(change => change.From == VotingRole.Master).To.ShouldBe(VotingRole.None);
         _cluster["A"].Core.ActingEpoch.Formation.ShouldBe(elder.Formation);
-        _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(elder.Counter, "B remembers an epoch as high");
+        _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(elder.Counter, "B had already used the same counter");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class EpochRowTests
         a.DiskDelay = TimeSpan.FromSeconds(3);
         _cluster.RunFor(4.9);
         a.IsActing.ShouldBeFalse();
-        _cluster.RunUntil(() => a.IsActing, 1, "A acts once its disk is done");
+        _cluster.RunUntil(() => a.IsActing, 1, "A acts once its epoch is durable");
     }
 
     [Fact]

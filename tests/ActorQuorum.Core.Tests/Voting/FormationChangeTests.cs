@@ -13,7 +13,7 @@ public sealed class FormationChangeTests
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
     [Fact]
-    public void A_member_that_changes_to_another_formation_is_logged_once()
+    public void A_member_that_moves_to_another_formation_is_logged_once()
     {
         var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
         node.Run(0.5, () => node.Hear(A));
@@ -34,8 +34,12 @@ public sealed class FormationChangeTests
 
     private static Beat InOurs(Beat beat) => beat with
     {
-        Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None, Stamp = new(1, 1), Counter = 1, Vote = A.Id,
+        Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None,
+        Stamp = new(1, 1), Counter = 1, Vote = A.Id,
     };
 
-    private static Beat InAnother(Beat beat) => beat with { Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77) };
+    private static Beat InAnother(Beat beat) => beat with
+    {
+        Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77),
+    };
 }

@@ -19,7 +19,8 @@ public sealed class LeavingLogTests
         _cluster["B"].Crash();
         _cluster.RunFor(3);
 
-        const string cause = "more nodes are lost than connected: 1 live, including itself, and 1 lost. A majority needs more live nodes than lost ones.";
+        const string cause =
+            "more nodes are lost than connected: 1 live, including itself, and 1 lost. A majority needs more live nodes than lost ones.";
         var awaited = a.Events.OfType<MajorityAwaited>().Select(happened => happened.Cause);
         if (onMinority == nameof(OnMinority.Wait)) awaited.ShouldBe([cause]);
         else a.Stop!.Text.ShouldBe("It dispatches because " + cause);

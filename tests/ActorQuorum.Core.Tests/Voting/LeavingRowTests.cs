@@ -27,7 +27,7 @@ public sealed class LeavingRowTests
 
     [Fact]
     [Trait("Row", "QC-6")]
-    public void A_goodbye_without_an_answer_ends_after_a_short_time()
+    public void A_node_stops_soon_even_if_its_goodbye_is_not_answered()
     {
         _cluster.StartMany(2);
         _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
@@ -56,7 +56,7 @@ public sealed class LeavingRowTests
         _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
         _cluster.Cut(["A"], ["B", "C"]);
         var stopped = _cluster.RunUntil(() => !_cluster["A"].IsActing, 1, "A stops");
-        stopped.ShouldBeLessThanOrEqualTo(TimeSpan.FromSeconds(0.55), "it is checked once per tick");
+        stopped.ShouldBeLessThanOrEqualTo(TimeSpan.FromSeconds(0.55), "the deadline is checked once per tick");
         _cluster.RunUntil(() => _cluster["B"].IsActing, 2, "B acts");
         (_cluster["B"].Core.ActingEpoch.Counter > 1).ShouldBeTrue();
     }

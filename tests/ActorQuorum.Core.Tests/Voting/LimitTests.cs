@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Limits for the number of known nodes.</summary>
+/// <summary>Limits on the number of known nodes.</summary>
 public sealed class LimitTests
 {
     private const int Most = 10;
@@ -51,7 +51,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void A_member_that_changed_to_another_formation_is_not_forgotten()
+    public void A_member_that_moved_to_another_formation_is_not_forgotten()
     {
         var node = Limited();
         node.HearRoster(A, Epoch, ClaimState.Claiming, node.RosterOf(new(1, 1), A, B, C));
@@ -95,10 +95,15 @@ public sealed class LimitTests
 
     private static Beat InOurs(Beat beat) => beat with
     {
-        Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None, Stamp = new(1, 1), Counter = 1, Vote = A.Id,
+        Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None,
+        Stamp = new(1, 1), Counter = 1, Vote = A.Id,
     };
 
-    private static Beat InAnother(Beat beat) => beat with { Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77) };
+    private static Beat InAnother(Beat beat) => beat with
+    {
+        Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77),
+    };
 
-    private static IEnumerable<VotingMember> Strangers(int count) => Enumerable.Range(0, count).Select(i => VotingCoreRig.Member($"s{i}", 100 + (ulong)i));
+    private static IEnumerable<VotingMember> Strangers(int count) =>
+        Enumerable.Range(0, count).Select(i => VotingCoreRig.Member($"s{i}", 100 + (ulong)i));
 }

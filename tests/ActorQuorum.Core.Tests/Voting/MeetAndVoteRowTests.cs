@@ -21,7 +21,7 @@ public sealed class MeetAndVoteRowTests
 
     [Fact]
     [Trait("Row", "QC-2")]
-    public void Names_and_then_addresses_decide_between_equal_metrics()
+    public void Ties_are_broken_by_name_and_then_by_address()
     {
         var order = new CandidateOrder(VotingMetric.EarliestBirth);
         order.Compare(Member("A", "10.0.0.2", 2), Member("B", "10.0.0.1", 1)).ShouldBeLessThan(0);
@@ -48,7 +48,7 @@ public sealed class MeetAndVoteRowTests
         _cluster.Start("B", 9001);
         _cluster.Start("C", 9002, configure: ByPort);
         _cluster.Start("D", 8000, configure: ByPort);
-        _cluster.RunUntil(() => _cluster.Masters.Length == 1, 8, "one master");
+        _cluster.RunUntil(() => _cluster.Masters.Length == 1, 8, "there is one master");
         _cluster.RunUntil(() => Agree("A", 2), 5, "A and B stay");
         _cluster["C"].Stop!.Reason.ShouldBe(VotingStopReason.NoMajority);
         _cluster["D"].Stop!.Text.ShouldContain("the largest group stays");

@@ -10,7 +10,7 @@ public sealed class MinorityRowTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void Two_of_four_nodes_stop_and_three_of_five_continue()
+    public void Three_of_five_nodes_keep_running_but_two_of_five_stop()
     {
         _cluster.StartMany(5);
         _cluster.RunUntil(() => Agree("A", 5), 5, "five agree");
@@ -35,7 +35,7 @@ public sealed class MinorityRowTests
             _cluster["C"].Crash();
             _cluster.RunFor(times * 0.4);
             _cluster.Start("C", 9000 + times);
-            _cluster.RunUntil(() => Agree("A", 3), 5, $"C is back {times} times");
+            _cluster.RunUntil(() => Agree("A", 3), 5, $"C has returned {times} times");
         }
 
         _cluster["A"].Core.Others.ShouldAllBe(other => other.State == MemberState.Live);
@@ -79,7 +79,7 @@ public sealed class MinorityRowTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void A_waiting_node_of_two_recognizes_the_returning_one_by_its_name()
+    public void A_waiting_node_recognizes_its_returning_peer_by_name()
     {
         _cluster.Start("A", configure: Waiting);
         _cluster.Start("B", configure: Waiting);

@@ -10,7 +10,7 @@ public sealed class NameRowTests
 
     [Fact]
     [Trait("Row", "QC-10")]
-    public void The_second_node_with_a_name_is_refused_with_the_reason()
+    public void A_node_with_a_duplicate_name_is_refused_and_told_why()
     {
         _cluster.StartMany(2);
         _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
@@ -23,7 +23,7 @@ public sealed class NameRowTests
 
     [Fact]
     [Trait("Row", "QC-10")]
-    public void Of_two_simultaneous_nodes_with_one_name_one_remains()
+    public void Only_one_of_two_nodes_that_start_together_with_the_same_name_remains()
     {
         _cluster.Start("A", 9000, "10.0.0.1");
         _cluster.RunFor(0.01);

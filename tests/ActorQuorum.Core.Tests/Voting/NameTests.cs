@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Node B was silent, and a new process took its name. Then a message of the old process arrives.</summary>
+/// <summary>Node B was silent, and a new process took its name. Then a message from the old process arrives.</summary>
 [Trait("Row", "QC-10")]
 public sealed class NameTests
 {
@@ -47,5 +47,8 @@ public sealed class NameTests
     }
 
     private static void Hear(VotingCoreRig node, VotingMember from, long counter, RosterStamp stamp) =>
-        node.Hear(from, beat => beat with { Epoch = new(Formation, counter), Master = A.Id, Stamp = stamp, Counter = counter, Vote = A.Id });
+        node.Hear(from, beat => beat with
+        {
+            Epoch = new(Formation, counter), Master = A.Id, Stamp = stamp, Counter = counter, Vote = A.Id,
+        });
 }

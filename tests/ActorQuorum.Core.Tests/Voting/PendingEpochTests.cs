@@ -5,9 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting;
 
 /// <summary>
-/// A master no longer counts a member that announces itself as free. A node whose new promise is not durable yet must not announce that.
-/// Otherwise, two
-/// masters could count it.
+/// A master stops counting a member that announces itself as free. A node must therefore not announce this while its latest
+/// promise is not yet durable, or two masters could count it.
 /// </summary>
 [Trait("Row", "QC-14")]
 public sealed class PendingEpochTests
@@ -35,8 +34,11 @@ public sealed class PendingEpochTests
 
         node.MakeDurable();
         node.Run(0.2, HearElder);
-        node.Beats.Last().Joining.ShouldBe(Elder.Formation, "once it is durable, it does");
+        node.Beats.Last().Joining.ShouldBe(Elder.Formation, "the node asks to join once its promise is durable");
 
-        void HearElder() => node.Hear(C, beat => beat with { Epoch = Elder, Master = C.Id, ClaimState = ClaimState.Acting, Counter = Elder.Counter, Stamp = new(7, 1) });
+        void HearElder() => node.Hear(C, beat => beat with
+        {
+            Epoch = Elder, Master = C.Id, ClaimState = ClaimState.Acting, Counter = Elder.Counter, Stamp = new(7, 1),
+        });
     }
 }

@@ -12,9 +12,9 @@ public sealed class RosterVoteTests
     private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
-    /// <summary>The next beat of a busy master can be late. With the votes of a majority for another node, it would hand over.</summary>
+    /// <summary>A busy master's next beat can be late. If a majority voted for another node meanwhile, it would hand over.</summary>
     [Fact]
-    public void A_member_votes_for_the_master_from_which_it_has_a_new_roster()
+    public void A_member_votes_for_the_master_that_sent_it_a_new_roster()
     {
         var node = new VotingCoreRig(new() { Self = B });
         node.Run(0.5, HearMaster);
@@ -28,6 +28,9 @@ public sealed class RosterVoteTests
         node.Run(0.2);
         node.Sent.Skip(before).OfType<Beat>().Select(beat => beat.Vote).Distinct().ShouldBe([A.Id]);
 
-        void HearMaster() => node.Hear(A, beat => beat with { Epoch = Epoch, Master = A.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1 });
+        void HearMaster() => node.Hear(A, beat => beat with
+        {
+            Epoch = Epoch, Master = A.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
+        });
     }
 }

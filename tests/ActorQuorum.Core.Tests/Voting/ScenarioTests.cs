@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>The 13 scenarios of Quorum Cluster.</summary>
+/// <summary>The 13 scenarios of the Quorum Cluster reference system (QC).</summary>
 public sealed class ScenarioTests
 {
     private readonly VotingCoreCluster _cluster = new();
@@ -106,7 +106,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_of_four_is_killed_and_the_next_oldest_follows()
+    public void The_master_of_four_is_killed_and_the_next_oldest_takes_over()
     {
         _cluster.StartMany(4);
         Settle("A", 4);
@@ -117,9 +117,10 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_of_four_is_killed_and_the_next_by_port_follows()
+    public void The_master_of_four_is_killed_and_the_next_by_port_takes_over()
     {
-        for (var i = 0; i < 4; i++) _cluster.Start($"P{i}", 8084 - i, configure: options => options with { Metric = VotingMetric.LowestPort });
+        for (var i = 0; i < 4; i++)
+            _cluster.Start($"P{i}", 8084 - i, configure: options => options with { Metric = VotingMetric.LowestPort });
         Settle("P3", 4);
         _cluster["P3"].Crash();
         _cluster.RunUntil(() => _cluster["P2"].IsActing, 2, "P2 is master");
@@ -128,7 +129,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void Two_of_four_are_killed_and_everyone_stops()
+    public void Two_of_four_are_killed_and_the_other_two_stop()
     {
         _cluster.StartMany(4);
         Settle("A", 4);
@@ -154,7 +155,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_leaves_and_the_next_oldest_follows()
+    public void The_master_leaves_and_the_next_oldest_takes_over()
     {
         _cluster.StartMany(3);
         Settle("A", 3);
@@ -176,6 +177,7 @@ public sealed class ScenarioTests
         _cluster.RunUntil(
             () => _cluster.Running.Count() == members && _cluster[master].IsActing
                 && _cluster.Running.All(node => node.Master == master && node.Core.Roster is { IsChanging: false } roster
-                    && roster.Stamp == _cluster[master].Core.Roster.Stamp && roster.Members.Count(entry => _cluster.Running.Any(running => running.Self.Id == entry.Id)) == members),
-            10, $"{members} nodes with {master} as master");
+                    && roster.Stamp == _cluster[master].Core.Roster.Stamp
+                    && roster.Members.Count(entry => _cluster.Running.Any(running => running.Self.Id == entry.Id)) == members),
+            10, $"{members} nodes agree on {master} as master");
 }

@@ -27,12 +27,13 @@ public sealed class SplitTests
     }
 
     [Fact]
-    public void The_group_with_the_best_candidate_stays_and_counts_again()
+    public void The_group_with_the_best_candidate_stays_and_recounts_the_votes()
     {
         var node = Split("A");
         node.Stop.ShouldBeNull();
         node.Persists.ShouldBeEmpty("two of five are not a majority");
-        foreach (var name in new[] { "C", "D", "E" }) node.Take(new MessageReceived(new Goodbye(Member("A", name).Id, node.Core.Self.Id, VotingEpoch.None, true, 0)));
+        foreach (var name in new[] { "C", "D", "E" })
+            node.Take(new MessageReceived(new Goodbye(Member("A", name).Id, node.Core.Self.Id, VotingEpoch.None, true, 0)));
         node.Run(1, () => node.Hear(Member("A", "B"), VotesFor("A", "A")));
         node.Persists.Single().Epoch.Counter.ShouldBe(1);
         node.Core.Roster.Members.Select(entry => entry.Member.Name).ShouldBe(["A", "B"]);
@@ -47,7 +48,10 @@ public sealed class SplitTests
         node.Events.OfType<MajorityAwaited>().Count().ShouldBe(1);
 
         var (a, epoch) = (Member("E", "A"), new VotingEpoch(new(5000, 1), 1));
-        node.Run(0.3, () => node.Hear(a, beat => beat with { Epoch = epoch, Master = a.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1 }));
+        node.Run(0.3, () => node.Hear(a, beat => beat with
+        {
+            Epoch = epoch, Master = a.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
+        }));
         node.Beats.Last().Joining.ShouldBe(epoch.Formation);
         node.HearRoster(a, epoch, ClaimState.Acting, node.RosterOf(new(1, 2), a, Member("E", "B"), node.Core.Self));
         node.MakeDurable();
@@ -61,14 +65,16 @@ public sealed class SplitTests
         var node = Split("E", OnMinority.Wait);
         node.Run(6, () => HearOthers(node, "E"));
         node.Events.OfType<MajorityAwaited>().Count().ShouldBe(2, "the votes of the others are still split");
-        node.Beats.ShouldContain(beat => beat.Vote == node.Core.Self.Id && beat.Sequence > node.Beats.First(earlier => earlier.Participation == Participation.Abstaining).Sequence);
+        node.Beats.ShouldContain(beat => beat.Vote == node.Core.Self.Id
+            && beat.Sequence > node.Beats.First(earlier => earlier.Participation == Participation.Abstaining).Sequence);
     }
 
-    /// <summary>The tested node votes by port and has the lowest one, so it votes for itself.</summary>
+    /// <summary>The node under test votes by port and has the lowest one, so it votes for itself.</summary>
     private static VotingCoreRig Split(string self, OnMinority onMinority = OnMinority.Stop)
     {
         var node = new VotingCoreRig(new() { Self = Member(self, self), Metric = VotingMetric.LowestPort, OnMinority = onMinority });
-        for (var i = 0; i < UntilResolved / 0.05 && node.Stop is null && node.Core.Participation == Participation.Ordinary; i++) node.Run(0.05, () => HearOthers(node, self));
+        for (var i = 0; i < UntilResolved / 0.05 && node.Stop is null && node.Core.Participation == Participation.Ordinary; i++)
+            node.Run(0.05, () => HearOthers(node, self));
         return node;
     }
 
@@ -80,5 +86,6 @@ public sealed class SplitTests
 
     private static Func<Beat, Beat> VotesFor(string self, string vote) => beat => beat with { Vote = Member(self, vote).Id };
 
-    private static VotingMember Member(string self, string name) => VotingCoreRig.Member(name, (ulong)(name[0] - 'A' + 1), name == self ? 1 : 9000 + name[0]);
+    private static VotingMember Member(string self, string name) =>
+        VotingCoreRig.Member(name, (ulong)(name[0] - 'A' + 1), name == self ? 1 : 9000 + name[0]);
 }

@@ -19,10 +19,13 @@ public sealed class TenureTests
         _cluster["B"].Crash();
         _cluster.RunFor(3);
         _cluster.Start("B", 8081);
-        _cluster.RunUntil(() => _cluster["B"].Master == "A" && c.Core.Epoch == a.Core.ActingEpoch && a.Core.ActingEpoch.Counter > epoch.Counter, 6, "B is back in a higher epoch");
+        _cluster.RunUntil(
+            () => _cluster["B"].Master == "A" && c.Core.Epoch == a.Core.ActingEpoch && a.Core.ActingEpoch.Counter > epoch.Counter,
+            6, "B is back in a higher epoch");
         _cluster.RunFor(1);
 
-        a.Roles.Select(change => (change.From, change.To)).ShouldBe([(VotingRole.None, VotingRole.Master), (VotingRole.Master, VotingRole.Master)]);
+        a.Roles.Select(change => (change.From, change.To))
+            .ShouldBe([(VotingRole.None, VotingRole.Master), (VotingRole.Master, VotingRole.Master)]);
         a.Roles[^1].Epoch.ShouldBe(a.Core.ActingEpoch);
         c.Roles[^1].Epoch.ShouldBe(a.Core.ActingEpoch);
         foreach (var node in _cluster.Running) node.Events.OfType<MasterSet>().ShouldHaveSingleItem().Master.ShouldBe(a.Self);
@@ -36,7 +39,8 @@ public sealed class TenureTests
         _cluster.Cut(["A"], ["B", "C"]);
         _cluster.RunFor(0.7);
         _cluster.Heal();
-        _cluster.RunUntil(() => stations.All(node => node.Master == "A" && node.Core.Epoch == stations[0].Core.ActingEpoch), 6, "A again");
+        _cluster.RunUntil(
+            () => stations.All(node => node.Master == "A" && node.Core.Epoch == stations[0].Core.ActingEpoch), 6, "A is master again");
 
         stations[0].Events.OfType<MasterSet>().Count().ShouldBe(2);
         stations[0].Roles.Select(change => change.To).ShouldBe([VotingRole.Master, VotingRole.None, VotingRole.Master]);

@@ -18,7 +18,10 @@ internal sealed class ActorRig
         Environment = _process.EnvironmentOf(turnLimit: 100, () => DiskLatency.Fast);
         Context = new(Environment, () => DiskSpace.Enough)
         {
-            Node = Record("recorded-node"), Election = Record("recorded-election"), Storage = Record("recorded-storage"), Clock = Record("recorded-clock"),
+            Node = Record("recorded-node"),
+            Election = Record("recorded-election"),
+            Storage = Record("recorded-storage"),
+            Clock = Record("recorded-clock"),
         };
     }
 
@@ -32,10 +35,9 @@ internal sealed class ActorRig
 
     public NodeLifetime Lifetime => _process.Lifetime;
 
-    /// <summary>The messages to the other actors, in order.</summary>
     public List<object> Told { get; } = [];
 
-    /// <summary>Sends a message to an actor, and runs all work that follows immediately.</summary>
+    /// <summary>Sends a message to an actor, and runs the resulting work without advancing the clock.</summary>
     public void Tell(IActorRef actor, object message)
     {
         actor.Tell(message);

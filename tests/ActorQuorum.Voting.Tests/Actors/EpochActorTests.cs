@@ -19,7 +19,7 @@ public sealed class EpochActorTests
     private MemoryEpochStore Store { get; } = new();
 
     [Fact]
-    public void The_election_learns_when_an_epoch_is_durable()
+    public void The_election_actor_is_notified_when_an_epoch_is_durable()
     {
         Keep(1);
         _rig.Told.ShouldBeEmpty();
@@ -62,7 +62,7 @@ public sealed class EpochActorTests
         _rig.Pass(TimeSpan.Zero);
     }
 
-    /// <summary>A disk whose current job ends when the test says so.</summary>
+    /// <summary>A disk that completes its current job only when the test calls <see cref="Finish"/>.</summary>
     private sealed class ManualDisk : IDiskThread
     {
         private Action? _job;

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Voting.Tests.Actors;
 
-/// <summary>Records the messages to other nodes, each with the role that the program sees at that moment.</summary>
+/// <summary>The tests record each outgoing message together with the role that the application sees when it is sent.</summary>
 public sealed class VotingElectionActorTests
 {
     private readonly ActorRig _rig = new();
@@ -46,14 +46,14 @@ public sealed class VotingElectionActorTests
 
     [Fact]
     [Trait("Row", "QC-1")]
-    public void An_unknown_node_is_connected_before_it_is_answered()
+    public void The_actor_connects_to_an_unknown_peer_before_replying()
     {
         _rig.Tell(_actors.Election, Connected(ActorRig.Other));
         _done[..2].ShouldBe(["connect B 10.0.0.2:2", "send Beat to B as None"]);
     }
 
     [Fact]
-    public void Messages_of_Raft_change_nothing()
+    public void Raft_messages_are_ignored()
     {
         var message = new Consensus(new TimeoutNow(0, ActorRig.Other.Id, ActorRig.Self.Id, 1, 1));
         _rig.Tell(_actors.Election, PeerRouting.Delivery(ActorRig.Other.Id, message));
@@ -76,10 +76,10 @@ public sealed class VotingElectionActorTests
             return true;
         }
 
-        /// <summary>A node that receives the messages of this one, but takes no part in the election.</summary>
+        /// <summary>Replies as a peer that acknowledges beats but abstains from voting.</summary>
         private static Beat AnswerTo(Beat beat) => new(
-            beat.To, beat.From, beat.Sequence, beat.SentAt, EchoedAt: beat.SentAt, default, default, default, default, default, default, 0, default, 0,
-            Participation.Abstaining, 0);
+            beat.To, beat.From, beat.Sequence, beat.SentAt, EchoedAt: beat.SentAt,
+            default, default, default, default, default, default, 0, default, 0, Participation.Abstaining, 0);
 
         public void Connect(MemberId member, PeerAddress address) => test._done.Add($"connect {address.Name} {address.Address}");
 

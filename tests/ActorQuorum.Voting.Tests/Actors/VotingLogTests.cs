@@ -20,16 +20,18 @@ public sealed class VotingLogTests
 
     public VotingLogTests() => _log = new(Lines, s_self.Name, new(_time, TimeSpan.FromSeconds(10)));
 
-    private static (VotingEvent Happened, string Line)[] Table =>
+    private static (VotingEvent Event, string Line)[] Table =>
     [
         (new MasterSet(s_a, new(s_formation, 2)), "node C set A as new master, epoch 2@abc"),
         (new MasterSet(s_self, new(s_formation, 3)), "node C set node C as new master, epoch 3@abc"),
         (new MemberAdded(s_b, 2), "node C added B (10.0.0.2:8081) to connected by handshake, 2 nodes connected now"),
         (new MemberReturned(s_b, 3), "node C has B (10.0.0.2:8081) back, 3 nodes connected now"),
-        (new MemberLost(s_b, TimeSpan.FromMilliseconds(803.2), 2, 1), "node C lost connection from B: no message for 803 ms; 2 live and 1 lost now"),
+        (new MemberLost(s_b, TimeSpan.FromMilliseconds(803.2), 2, 1),
+            "node C lost connection from B: no message for 803 ms; 2 live and 1 lost now"),
         (new MemberDispatched(s_b), "node C heard a goodbye: B dispatched"),
         (new MemberLeft(s_b, s_formation), "node C: B has joined formation abc"),
-        (new MemberRefused(s_b, RefusalReason.NameTaken, s_a), "node C refused B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
+        (new MemberRefused(s_b, RefusalReason.NameTaken, s_a),
+            "node C refused B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
         (new MemberRefused(s_b, RefusalReason.Full, null), "node C refused B (10.0.0.2:8081): the maximum number of members is reached"),
         (new FormationJoined(FormationId.None, s_formation, s_a), "node C joins formation abc, whose master is A"),
         (new FormationJoined(s_younger, s_formation, s_a), "node C joins formation abc, whose master is A, and leaves def"),
@@ -37,23 +39,27 @@ public sealed class VotingLogTests
     ];
 
     [Fact]
-    public void Each_event_is_one_line_with_the_name_of_the_node()
+    public void Each_event_is_logged_as_one_line_with_the_node_name()
     {
         foreach (var (happened, line) in Table) WrittenOf(log => log.Write(happened)).ShouldBe([line]);
-        typeof(VotingEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(VotingEvent))).Except(Table.Select(row => row.Happened.GetType()))
-            .ShouldBeEmpty("the test covers all kinds of events");
+        typeof(VotingEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(VotingEvent)))
+            .Except(Table.Select(row => row.Event.GetType()))
+            .ShouldBeEmpty("the table must cover every event type");
     }
 
     [Fact]
     public void A_node_logs_that_the_cluster_is_full() =>
-        WrittenOf(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null))).ShouldBe(["node C cannot join: the maximum number of members is reached"]);
+        WrittenOf(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null)))
+            .ShouldBe(["node C cannot join: the maximum number of members is reached"]);
 
     [Fact]
-    public void Changes_of_the_role_and_the_end_are_logged_too()
+    public void Role_changes_and_stop_reasons_are_logged()
     {
-        WrittenOf(log => log.Write(new Core.Voting.VotingRoleChange(Core.Voting.VotingRole.None, Core.Voting.VotingRole.Slave, s_a, new(s_formation, 2), "a master acts")))
-            .ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master acts)"]);
-        WrittenOf(log => log.Write(new VotingStop(VotingStopReason.Dispatched, "It was asked to dispatch."))).ShouldBe(["node C has said goodbye"]);
+        var change = new Core.Voting.VotingRoleChange(
+            Core.Voting.VotingRole.None, Core.Voting.VotingRole.Slave, s_a, new(s_formation, 2), "a master acts");
+        WrittenOf(log => log.Write(change)).ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master acts)"]);
+        WrittenOf(log => log.Write(new VotingStop(VotingStopReason.Dispatched, "It was asked to dispatch.")))
+            .ShouldBe(["node C has said goodbye"]);
         WrittenOf(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It dispatches because of that.")))
             .ShouldBe(["node C dispatches because of that."]);
         WrittenOf(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it."))).ShouldBe(["node C stops: B refused it."]);
@@ -65,7 +71,7 @@ public sealed class VotingLogTests
         for (var i = 0; i < 5; i++)
         {
             _log.Write(new MemberRefused(s_b, RefusalReason.NameTaken, s_a));
-            _log.Write(new MemberRefused(s_b with { Name = $"stranger {i}" }, RefusalReason.Full, null));
+            _log.Write(new MemberRefused(s_b with { Name = $"peer {i}" }, RefusalReason.Full, null));
         }
 
         Lines.Warnings.Count.ShouldBe(2);

@@ -27,7 +27,7 @@ public sealed class VotingNodeActorTests
 
     [Fact]
     [Trait("Row", "QC-1")]
-    public void The_node_announces_itself_often_without_connections_and_after_a_loss()
+    public void The_node_announces_itself_sooner_when_it_is_alone_or_has_lost_a_peer()
     {
         AnnouncementsWithin(ticks: 10).ShouldBe(4);
         _view.Update(new ElectionSnapshot(default, null, default, [new(ActorRig.Other, MemberState.Live, false)]));
@@ -38,7 +38,7 @@ public sealed class VotingNodeActorTests
 
     [Fact]
     [Trait("Row", "QC-1")]
-    public void The_election_learns_of_announced_nodes()
+    public void Discovered_nodes_are_forwarded_to_the_election_actor()
     {
         _rig.Tell(_actor, new NodeFound(ActorRig.Other));
         _rig.Told.ShouldBe([new PeerFound(ActorRig.Other)]);
@@ -53,7 +53,7 @@ public sealed class VotingNodeActorTests
     }
 
     [Fact]
-    public void A_message_of_Raft_changes_nothing()
+    public void A_Raft_message_is_ignored()
     {
         _rig.Tell(_actor, new FromPeer(ActorRig.Other.Id, new Forward(1, RequestKind.Query, default, TimeSpan.Zero)));
         (_rig.Lifetime.IsOver, _rig.Told.Count).ShouldBe((false, 0));

@@ -8,7 +8,7 @@ public sealed class VotingViewTests
     private readonly VotingView _view = new(ActorRig.Self);
 
     [Fact]
-    public void Each_change_of_a_connection_is_reported()
+    public void The_status_reflects_every_connection_change()
     {
         Show(new MemberView(ActorRig.Other, MemberState.Live, true));
         _view.Status.Connected.ShouldBe(["B"]);
@@ -27,7 +27,7 @@ public sealed class VotingViewTests
     }
 
     [Fact]
-    public void A_node_that_has_ended_never_shows_a_role_again()
+    public void A_stopped_node_never_reports_a_role_again()
     {
         _view.Close();
         _view.Update(new ElectionSnapshot(Core.Voting.VotingRole.Master, ActorRig.Self, default, []));

@@ -55,27 +55,29 @@ public sealed class ConstantElectionReaderTests : IDisposable
     }
 
     [Fact]
-    public void The_defaults_of_the_options_equal_those_of_the_reference()
+    public void The_option_defaults_match_reference_conf()
     {
         var read = VotingNodeOptions.From(Load("election.protocol = constant")) with { Akka = null };
         read.ShouldBe(new VotingNodeOptions { Name = "n1", ClusterName = "c", TakesNextFreePort = false, DataDirectory = "data/n1" });
     }
 
     [Fact]
-    public void A_node_with_storage_in_memory_has_no_data_directory() =>
+    public void A_node_that_uses_memory_storage_has_no_data_directory() =>
         VotingNodeOptions.From(Load("election.protocol = constant, storage = memory")).DataDirectory.ShouldBeNull();
 
     [Fact]
     public void The_members_are_optional_for_a_constant_election()
     {
         Load("election.protocol = constant").Members.ShouldBeEmpty();
-        Fails("election.protocol = constant, cluster.members.n1 { peer = x }").ShouldContain("cluster.members.n1.peer must be \"host:port\"");
+        Fails("election.protocol = constant, cluster.members.n1 { peer = x }")
+            .ShouldContain("cluster.members.n1.peer must be \"host:port\"");
         Fails("election.protocol = raft").ShouldContain("cluster.members is empty");
     }
 
     [Fact]
     public void The_node_needs_a_name() =>
-        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.Write("x.conf", "actorquorum { cluster.id = c\nelection.protocol = constant }")))
+        Should.Throw<ConfigurationException>(
+                () => NodeOptionsReader.Load(_files.Write("x.conf", "actorquorum { cluster.id = c\nelection.protocol = constant }")))
             .Message.ShouldContain("node.name is missing: set it, or start with -n NAME.");
 
     [Theory]
@@ -83,10 +85,16 @@ public sealed class ConstantElectionReaderTests : IDisposable
     [InlineData("election.constant.metric = age", "election.constant.metric must be one of birth-time, port, but is \"age\".")]
     [InlineData("election.constant.on-minority = pray", "election.constant.on-minority must be one of exit, wait, but is \"pray\".")]
     [InlineData("election.constant.heartbeat = 1ms", "election.constant.heartbeat must be from 5ms to 10s, but is \"1ms\".")]
-    [InlineData("election.constant.heartbeat = 300ms", "election.constant.heartbeat is invalid: stop-acting (500ms) must be at least twice")]
-    [InlineData("election.constant.stop-acting = 300ms", "election.constant.stop-acting is invalid: stop-acting (300ms) must be at least twice")]
+    [InlineData(
+        "election.constant.heartbeat = 300ms",
+        "election.constant.heartbeat is invalid: stop-acting (500ms) must be at least twice")]
+    [InlineData(
+        "election.constant.stop-acting = 300ms",
+        "election.constant.stop-acting is invalid: stop-acting (300ms) must be at least twice")]
     [InlineData("election.constant.lost = 600ms", "election.constant.lost is invalid: lost (600ms) must be at least stop-acting")]
-    [InlineData("election.constant.stop-acting = 700ms", "election.constant.stop-acting is invalid: lost (800ms) must be at least stop-acting")]
+    [InlineData(
+        "election.constant.stop-acting = 700ms",
+        "election.constant.stop-acting is invalid: lost (800ms) must be at least stop-acting")]
     [InlineData("election.constant.hartbeat = 1s", "unknown key 'election.constant.hartbeat'; did you mean 'election.constant.heartbeat'?")]
     [InlineData("discovery.listen = nowhere", "discovery.listen must be \"host:port\"")]
     [InlineData("discovery.advertise = \"0.0.0.0\"", "discovery.advertise is \"0.0.0.0\", but no node can connect to this address")]
@@ -94,22 +102,28 @@ public sealed class ConstantElectionReaderTests : IDisposable
     [InlineData("discovery.address = \"::1\"", "discovery.address must be an IPv4 broadcast address")]
     [InlineData("discovery.address = \"255\"", "discovery.address must be an IPv4 broadcast address")]
     [InlineData("discovery.port = 0", "discovery.port must be from 1 to 65535, but is 0.")]
-    [InlineData("discovery.first-pause = 6s", "discovery.first-pause is invalid: the first pause of 6000ms must not exceed the longest pause of 5000ms.")]
+    [InlineData(
+        "discovery.first-pause = 6s",
+        "discovery.first-pause is invalid: the first pause of 6000ms must not exceed the longest pause of 5000ms.")]
     [InlineData("discovery.longest-pause = 50ms", "discovery.longest-pause is invalid")]
-    public void An_invalid_value_is_an_error_with_line_and_key(string text, string problem)
+    public void An_invalid_value_is_reported_with_its_line_and_key(string text, string problem)
     {
-        var path = _files.Write("x.conf", $"actorquorum {{ cluster.id = c, node.name = n1, cluster.members.n1 {{ peer = \"h:1\", client = \"h:2\" }}\n{text} }}");
+        var path = _files.Write(
+            "x.conf",
+            $"actorquorum {{ cluster.id = c, node.name = n1, cluster.members.n1 {{ peer = \"h:1\", client = \"h:2\" }}\n{text} }}");
         var error = Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path));
         error.Line.ShouldBe(2);
         error.Message.ShouldStartWith($"{path}:2: {problem}");
     }
 
     [Fact]
-    public async Task QuorumNode_refuses_options_of_a_constant_election() =>
-        (await Should.ThrowAsync<InvalidOperationException>(() => QuorumNode.StartAsync(Load("election.protocol = constant"), NullLoggerFactory.Instance)))
+    public async Task QuorumNode_rejects_constant_election_options() =>
+        (await Should.ThrowAsync<InvalidOperationException>(
+                () => QuorumNode.StartAsync(Load("election.protocol = constant"), NullLoggerFactory.Instance)))
             .Message.ShouldContain("VotingNodeOptions.From");
 
-    private NodeOptions Load(string text) => NodeOptionsReader.Load(_files.Write("x.conf", $"actorquorum {{ cluster.id = c, node.name = n1\n{text} }}"));
+    private NodeOptions Load(string text) =>
+        NodeOptionsReader.Load(_files.Write("x.conf", $"actorquorum {{ cluster.id = c, node.name = n1\n{text} }}"));
 
     private string Fails(string text) => Should.Throw<ConfigurationException>(() => Load(text)).Message;
 }

@@ -25,11 +25,11 @@ public sealed class AnnouncementScheduleTests
     }
 
     [Fact]
-    public void A_connected_node_announces_itself_slowly_and_does_not_stop() =>
+    public void A_connected_node_keeps_announcing_itself_at_the_maximum_interval() =>
         Times(new(First, Last, 1), TimeSpan.FromMinutes(1), _ => true).Count.ShouldBeInRange(10, 13);
 
     [Fact]
-    public void After_a_loss_the_pauses_are_short_again()
+    public void Losing_a_peer_resets_the_backoff()
     {
         var schedule = new AnnouncementSchedule(First, Last, 1);
         schedule.IsDue(TimeSpan.Zero, isConnected: true).ShouldBeTrue();

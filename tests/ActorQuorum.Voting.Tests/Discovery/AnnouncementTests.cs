@@ -57,7 +57,7 @@ public sealed class AnnouncementTests
     [Fact]
     public void A_huge_announcement_is_refused_before_it_is_decoded()
     {
-        // Valid except for its size.
+        // Pad with unknown protobuf fields, so that the announcement stays valid except for its size.
         var announcement = Generated(Member("node"));
         var padding = new byte[AnnouncementCodec.LimitBytes];
         byte[] huge = [.. announcement.ToByteArray(), 0xFA, 0x01, 0x80, 0x08, .. padding.AsSpan(0, 1024)];
@@ -67,7 +67,7 @@ public sealed class AnnouncementTests
     }
 
     [Fact]
-    public void Announcements_of_other_clusters_or_versions_and_own_ones_are_ignored()
+    public void A_node_ignores_its_own_announcements_and_those_from_other_clusters_or_versions()
     {
         Verdict(AnnouncementCodec.Encode(0xC2, Member("node"))).ShouldBe(AnnouncementVerdict.OtherCluster);
         Verdict(AnnouncementCodec.Encode(Cluster, Member("node") with { Id = Self })).ShouldBe(AnnouncementVerdict.Own);
@@ -77,10 +77,11 @@ public sealed class AnnouncementTests
     }
 
     [Fact]
-    public void A_name_too_long_or_with_control_characters_is_refused()
+    public void A_name_that_is_too_long_or_contains_control_characters_is_rejected()
     {
         Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.NameLength)))).ShouldBe(AnnouncementVerdict.Taken);
-        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.NameLength + 1)))).ShouldBe(AnnouncementVerdict.Malformed);
+        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.NameLength + 1))))
+            .ShouldBe(AnnouncementVerdict.Malformed);
         Verdict(AnnouncementCodec.Encode(Cluster, Member(string.Empty))).ShouldBe(AnnouncementVerdict.Malformed);
         Verdict(AnnouncementCodec.Encode(Cluster, Member("a\tb"))).ShouldBe(AnnouncementVerdict.Malformed);
     }
@@ -103,7 +104,7 @@ public sealed class AnnouncementTests
     }
 
     [Fact]
-    public void The_advertised_address_is_that_of_the_interface()
+    public void A_node_advertises_the_address_of_its_outgoing_interface()
     {
         ReachableAddress.Toward(IPAddress.Parse("127.255.255.255")).ShouldBe(IPAddress.Loopback);
         ReachableAddress.IsUnspecified(ReachableAddress.Toward(IPAddress.Broadcast)).ShouldBeFalse();
@@ -111,17 +112,21 @@ public sealed class AnnouncementTests
 
     private static Gen<VotingMember> Members =>
         from id in Gen.Choose(1, int.MaxValue)
-        from name in Gen.Elements("a", "Knoten größer", "узел-7", "نود", new string('ノ', VotingOptions.NameLength), string.Concat(Enumerable.Repeat("🙂", 150)))
+        from name in Gen.Elements(
+            "a", "Knoten größer", "узел-7", "نود", new string('ノ', VotingOptions.NameLength),
+            string.Concat(Enumerable.Repeat("🙂", 150)))
         from host in Gen.Elements("10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', PeerContact.HostLimitBytes))
         from port in Gen.Choose(1, ushort.MaxValue)
         select new VotingMember(new((ulong)id + Self.Value), name, host, port, id);
 
     private static VotingMember Member(string name) => new(new MemberId(5), name, "10.0.0.5", 7, 1234);
 
-    private static AnnouncementVerdict Verdict(ReadOnlySpan<byte> datagram) => AnnouncementCodec.Decode(datagram, Source, Cluster, Self, out _);
+    private static AnnouncementVerdict Verdict(ReadOnlySpan<byte> datagram) =>
+        AnnouncementCodec.Decode(datagram, Source, Cluster, Self, out _);
 
     private static Wire.Announcement Generated(VotingMember m) => new()
     {
-        ProtocolVersion = PeerGate.ProtocolVersion, ClusterId = Cluster, Id = m.Id.Value, Name = m.Name, Host = m.Host, Port = (uint)m.Port, BirthMs = (ulong)m.BirthMs,
+        ProtocolVersion = PeerGate.ProtocolVersion, ClusterId = Cluster,
+        Id = m.Id.Value, Name = m.Name, Host = m.Host, Port = (uint)m.Port, BirthMs = (ulong)m.BirthMs,
     };
 }

@@ -35,14 +35,14 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 foreach (var node in nodes.Values) node.Announce();
                 lock (found) return all.All(id => found.GetValueOrDefault(id)?.SetEquals(all.Where(other => other != id)) == true);
             },
-            "each found the two others");
+            "each node has found the other two");
         nodes[1].Tally.Sent.ShouldBeGreaterThan(0);
         await Eventually.ShouldBeAsync(() => nodes[1].Tally.Received(AnnouncementVerdict.Own) > 0, "its own announcement is recognized");
     }
 
     [Fact]
     [Trait("Row", "QC-14")]
-    public async Task Invalid_datagrams_are_only_counted()
+    public async Task Invalid_datagrams_are_counted_and_ignored()
     {
         var found = new List<VotingMember>();
         var node = Start(1, member =>
@@ -67,17 +67,18 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 var tally = node.Tally;
                 lock (found)
                 {
-                    return found.Count > 0 && tally.Received(AnnouncementVerdict.Malformed) > 2 && tally.Received(AnnouncementVerdict.OtherCluster) > 0
+                    return found.Count > 0
+                        && tally.Received(AnnouncementVerdict.Malformed) > 2 && tally.Received(AnnouncementVerdict.OtherCluster) > 0
                         && tally.Received(AnnouncementVerdict.TooLarge) > 0 && tally.Received(AnnouncementVerdict.OtherVersion) > 0;
                 }
             },
-            "each was counted as what it is");
+            "every kind of datagram has been counted");
         lock (found) found.ShouldAllBe(member => member == Member(2));
         Lines.Warnings.Count(warning => warning.Contains("OtherVersion", StringComparison.Ordinal)).ShouldBe(1);
     }
 
     [Fact]
-    public async Task Too_many_announcements_are_dropped_and_counted()
+    public async Task Excess_announcements_are_dropped_and_counted()
     {
         var found = 0;
         var node = Start(1, _ => Interlocked.Increment(ref found));
@@ -89,7 +90,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 sender.SendTo(AnnouncementCodec.Encode(Cluster, Member(id++)), _target);
                 return node.Tally.Dropped > 10;
             },
-            "the others were dropped");
+            "the excess announcements are dropped");
         found.ShouldBe(NodeDiscovery.WaitingLimit);
         node.Handled();
         await Eventually.ShouldBeAsync(
@@ -98,11 +99,11 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 sender.SendTo(AnnouncementCodec.Encode(Cluster, Member(id++)), _target);
                 return found == NodeDiscovery.WaitingLimit + 1;
             },
-            "another one is accepted after one was handled");
+            "a new announcement is accepted once the queue has room");
     }
 
     [Fact]
-    public void A_busy_port_is_an_error_with_advice()
+    public void The_error_for_a_port_in_use_suggests_another_port()
     {
         using var holder = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         holder.Bind(new IPEndPoint(IPAddress.Any, 0));
@@ -112,7 +113,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Before_the_start_and_after_the_end_nothing_is_sent()
+    public async Task Nothing_is_sent_before_startup_or_after_disposal()
     {
         var heard = new List<ulong>();
         _ = Start(2, member =>
@@ -131,7 +132,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 last.Announce();
                 lock (heard) return heard.Count > 0;
             },
-            "a later one is heard");
+            "an announcement from a running node arrives");
         lock (heard) heard.ShouldAllBe(id => id == 3);
     }
 
@@ -151,7 +152,8 @@ public sealed class DiscoveryTests : IAsyncLifetime
     private NodeDiscovery Make(ulong id, IPEndPoint target)
     {
         var throttle = new LogThrottle(TimeProvider.System, TimeSpan.FromMinutes(10));
-        var discovery = new NodeDiscovery(new UdpBroadcast(target, TimeProvider.System, Lines, throttle), Cluster, Member(id), Lines, throttle);
+        var broadcast = new UdpBroadcast(target, TimeProvider.System, Lines, throttle);
+        var discovery = new NodeDiscovery(broadcast, Cluster, Member(id), Lines, throttle);
         _started.Add(discovery);
         return discovery;
     }

@@ -58,7 +58,7 @@ public sealed class EpochFileTests
     }
 
     [Fact]
-    public void A_failed_write_is_final()
+    public void All_writes_fail_after_the_first_failure()
     {
         var disk = new SimulatedDisk(1);
         using var opened = EpochFile.Open(disk, Home, Cluster);
@@ -70,7 +70,7 @@ public sealed class EpochFileTests
     }
 
     [Fact]
-    public void A_directory_in_use_or_of_another_cluster_is_refused()
+    public void A_directory_that_is_in_use_or_belongs_to_another_cluster_is_rejected()
     {
         var disk = new SimulatedDisk(1);
         using (var first = EpochFile.Open(disk, Home, Cluster))
@@ -84,14 +84,15 @@ public sealed class EpochFileTests
     }
 
     [Fact]
-    public void Any_damage_is_an_error_with_advice()
+    public void Any_corruption_is_reported_with_recovery_instructions()
     {
         var disk = new SimulatedDisk(1);
         using (var first = EpochFile.Open(disk, Home, Cluster)) first.Keep(First);
         for (var offset = 0; offset < disk.Bytes(Epoch).Length; offset++)
         {
             disk.FlipBit(Epoch, offset);
-            Should.Throw<DataDirectoryException>(() => EpochFile.Open(disk, Home, Cluster)).Message.ShouldContain("Restore a copy");
+            Should.Throw<DataDirectoryException>(() => EpochFile.Open(disk, Home, Cluster))
+                .Message.ShouldContain("Restore it from a backup");
             disk.FlipBit(Epoch, offset);
         }
 

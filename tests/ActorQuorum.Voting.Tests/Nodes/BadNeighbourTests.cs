@@ -6,7 +6,7 @@ using ActorQuorum.Voting.Discovery;
 
 namespace ActorQuorum.Voting.Tests.Nodes;
 
-/// <summary>Other programs that do not answer, or send invalid messages, do not delay an election.</summary>
+/// <summary>Peers that announce themselves but never respond must not delay an election.</summary>
 [Trait("Row", "QC-7")]
 public sealed class BadNeighbourTests : IAsyncLifetime
 {
@@ -17,7 +17,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
     public async Task DisposeAsync() => await _network.EndAsync();
 
     [Fact]
-    public async Task A_node_that_never_answers_delays_nothing()
+    public async Task A_node_that_never_answers_does_not_delay_the_election()
     {
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -26,26 +26,27 @@ public sealed class BadNeighbourTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_never_votes_delays_nothing()
+    public async Task A_node_that_never_votes_does_not_delay_the_election()
     {
         using var listening = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listening.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         listening.Listen();
         var port = ((IPEndPoint)listening.LocalEndPoint!).Port;
-        var withoutActors = NodeSystem.Create(new() { Address = new("127.0.0.1", port), Listening = listening, Loggers = new RecordingLog() });
+        var withoutActors = NodeSystem.Create(
+            new() { Address = new("127.0.0.1", port), Listening = listening, Loggers = new RecordingLog() });
         await ElectBesideAsync(port);
         await withoutActors.Terminate();
     }
 
     [Fact]
-    public async Task An_announced_address_without_a_listener_delays_nothing()
+    public async Task An_announced_address_without_a_listener_does_not_delay_the_election()
     {
         using var nobody = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         nobody.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         await ElectBesideAsync(((IPEndPoint)nobody.LocalEndPoint!).Port);
     }
 
-    /// <summary>Three nodes elect a master while another address is announced again and again.</summary>
+    /// <summary>Has three nodes elect a master while a fake peer on the given port is announced repeatedly.</summary>
     private async Task ElectBesideAsync(int port)
     {
         var ghost = AnnouncementCodec.Encode(

@@ -9,7 +9,7 @@ internal sealed class VotingNetwork
 
     public RecordingLog Loggers { get; } = new();
 
-    /// <summary>Settings with the shortest times that a busy machine can meet.</summary>
+    /// <summary>Returns settings with the shortest timeouts that are still reliable on a busy machine.</summary>
     public VotingNodeOptions OptionsOf(string name) => new()
     {
         Name = name,
@@ -19,10 +19,13 @@ internal sealed class VotingNetwork
         BroadcastAddress = "127.255.255.255",
         BroadcastPort = BroadcastPort,
         MaxPause = TimeSpan.FromMilliseconds(400),
-        Election = new() { DiscoveryWindow = TimeSpan.FromSeconds(2), StopActing = TimeSpan.FromSeconds(4), Lost = TimeSpan.FromSeconds(6) },
+        Election = new()
+        {
+            DiscoveryWindow = TimeSpan.FromSeconds(2), StopActing = TimeSpan.FromSeconds(4), Lost = TimeSpan.FromSeconds(6),
+        },
     };
 
-    /// <summary>Settings of a node that looks for others for so long that a test can act before.</summary>
+    /// <summary>Returns settings with a long discovery window, so that a test can act before the node becomes master.</summary>
     public VotingNodeOptions SlowOptionsOf(string name)
     {
         var options = OptionsOf(name);
@@ -42,8 +45,9 @@ internal sealed class VotingNetwork
 
     public static Task UntilMasterAsync(VotingNode master, params VotingNode[] slaves) => UntilAsync(
         () => master.Status.Role == VotingRole.Master && master.Status.Connected.Count == slaves.Length
-            && slaves.All(slave => slave.Status.Role == VotingRole.Slave && slave.Status.Master == master.Status.Name && slave.Status.Epoch == master.Status.Epoch),
-        $"{master.Status.Name} is master of {slaves.Length} others");
+            && slaves.All(slave => slave.Status.Role == VotingRole.Slave
+                && slave.Status.Master == master.Status.Name && slave.Status.Epoch == master.Status.Epoch),
+        $"{master.Status.Name} is the master of {slaves.Length} other nodes");
 
     public async Task EndAsync()
     {

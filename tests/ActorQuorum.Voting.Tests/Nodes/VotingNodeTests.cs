@@ -25,8 +25,9 @@ public sealed class VotingNodeTests : IAsyncLifetime
         a.Status.Connected.ShouldBe(["B", "C"]);
         a.Status.Epoch.ShouldBeGreaterThan(0);
         new[] { b.Status.Formation, c.Status.Formation }.ShouldAllBe(formation => formation == a.Status.Formation);
-        await VotingNetwork.UntilAsync(() => _network.Loggers.Has("B set A as new master"), "B says so");
-        await VotingNetwork.UntilAsync(() => _network.Loggers.Has("to connected by handshake, 3 nodes connected now"), "somebody says so");
+        await VotingNetwork.UntilAsync(() => _network.Loggers.Has("B set A as new master"), "B logs the new master");
+        await VotingNetwork.UntilAsync(
+            () => _network.Loggers.Has("to connected by handshake, 3 nodes connected now"), "a node logs that all three are connected");
     }
 
     [Fact]
@@ -74,7 +75,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public async Task A_node_without_a_majority_ends_with_the_reason()
+    public async Task A_node_without_a_majority_stops_and_reports_why()
     {
         var (a, b, c) = await StartThree();
         await VotingNetwork.UntilMasterAsync(a, b, c);
@@ -87,7 +88,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     [Fact]
     [Trait("Row", "QC-10")]
-    public async Task The_second_node_with_a_name_is_refused_with_a_log_line()
+    public async Task A_second_node_with_the_same_name_is_refused_and_stops()
     {
         var a = await _network.StartAsync("A");
         await VotingNetwork.UntilMasterAsync(a);
@@ -101,7 +102,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     [Fact]
     [Trait("Row", "QC-9")]
-    public async Task Role_changes_start_with_the_current_role_and_end_with_the_node()
+    public async Task Role_changes_start_with_the_current_role_and_complete_when_the_node_stops()
     {
         var a = await _network.StartAsync(_network.SlowOptionsOf("A"));
         var heard = CollectAsync(a);
@@ -127,7 +128,8 @@ public sealed class VotingNodeTests : IAsyncLifetime
         PortOf(b).ShouldBeGreaterThan(busy);
         b.Status.Name.ShouldBe($"{Environment.MachineName}:{PortOf(b)}");
         _network.Loggers.Has($"Port {busy} is in use").ShouldBeTrue();
-        await Should.ThrowAsync<IOException>(() => _network.StartAsync(_network.OptionsOf("C") with { Port = busy, TakesNextFreePort = false }));
+        await Should.ThrowAsync<IOException>(
+            () => _network.StartAsync(_network.OptionsOf("C") with { Port = busy, TakesNextFreePort = false }));
     }
 
     [Fact]
@@ -169,7 +171,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     [Fact]
     [Trait("Row", "QC-14")]
-    public async Task Messages_and_roles_are_measured()
+    public async Task Metrics_report_datagrams_and_roles()
     {
         var a = await _network.StartAsync("A");
         var b = await _network.StartAsync("B");
@@ -204,19 +206,21 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Names_can_be_long_and_in_any_script()
+    public async Task Names_can_be_long_and_use_any_alphabet()
     {
         string[] names = [new('ノ', 300), "узел 🙂", "نود"];
         var nodes = new List<VotingNode>();
         foreach (var name in names) nodes.Add(await _network.StartAsync(name));
 
-        // If the nodes start in the same millisecond, their names decide.
+        // Any node may win, because names break the tie between nodes that start in the same millisecond.
         await VotingNetwork.UntilAsync(
-            () => nodes.All(node => node.Status is { Master: { } master, Connected.Count: 2 } && master == nodes[0].Status.Master), "all agree");
+            () => nodes.All(node => node.Status is { Master: { } master, Connected.Count: 2 } && master == nodes[0].Status.Master),
+            "all nodes agree on the master");
         await Should.ThrowAsync<ArgumentException>(() => _network.StartAsync(new string('x', 301)));
     }
 
-    private static int PortOf(VotingNode node) => int.Parse(node.Status.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
+    private static int PortOf(VotingNode node) =>
+        int.Parse(node.Status.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
 
     private static double ValueOf(VotingNode node, string instrument, string? verdict = null)
     {

@@ -13,7 +13,7 @@ public sealed class ManyNodesTests
         var cluster = Agreed(100);
         var rate = MessagesASecondAndNode(cluster, 1);
 
-        // One beat to each of the 99 others every 200 ms. An answer to the master replaces the next beat.
+        // Each node sends one beat to each of its 99 peers every 200 ms. A reply to the master takes the place of a regular beat.
         rate.ShouldBeLessThan(1.1 * BeatsASecond * 99);
         rate.ShouldBeGreaterThan(0.8 * BeatsASecond * 99);
     }

@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Voting.Tests.Simulations;
 
-/// <summary>Seeds that found a bug of the constant election, with the settings of that time.</summary>
+/// <summary>Replays seeds that once exposed a bug in the constant election, using their original settings.</summary>
 [Trait("Row", "QC-14")]
 public sealed class PastVotingSeedTests
 {
@@ -18,7 +18,7 @@ public sealed class PastVotingSeedTests
     }
 
     [Fact]
-    public void A_seed_gives_the_same_run_again()
+    public void The_same_seed_reproduces_the_same_run()
     {
         var (one, other) = (Run(42), Run(42));
         one.TraceHash.ShouldBe(other.TraceHash);
@@ -26,5 +26,6 @@ public sealed class PastVotingSeedTests
         Run(43).TraceHash.ShouldNotBe(one.TraceHash);
     }
 
-    private static VotingSimulationReport Run(ulong seed) => new VotingSimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10) }).Execute();
+    private static VotingSimulationReport Run(ulong seed) =>
+        new VotingSimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10) }).Execute();
 }

@@ -27,7 +27,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void One_of_two_is_killed_and_the_other_stops()
+    public void When_one_of_two_nodes_is_killed_the_other_stops()
     {
         Two_nodes_agree();
         _cluster["A"].Crash();
@@ -98,7 +98,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_of_four_is_killed_and_the_next_oldest_follows()
+    public void The_next_oldest_node_takes_over_when_the_master_is_killed()
     {
         StartTogether(4);
         _cluster.RunUntilAgreed(3, "A", "B", "C", "D");
@@ -110,7 +110,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_of_four_is_killed_and_the_next_by_port_follows()
+    public void The_node_with_the_next_lowest_port_takes_over_when_the_master_is_killed()
     {
         for (var i = 0; i < 4; i++)
         {
@@ -125,18 +125,18 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void Two_of_four_are_killed_and_everyone_stops()
+    public void When_two_of_four_nodes_are_killed_the_rest_stop()
     {
         StartTogether(4);
         _cluster.RunUntilAgreed(3, "A", "B", "C", "D");
         _cluster["B"].Crash();
         _cluster["D"].Crash();
-        _cluster.RunUntil(() => !_cluster.Running.Any(), "everyone stops", 3);
+        _cluster.RunUntil(() => !_cluster.Running.Any(), "all nodes stop", 3);
     }
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void A_slave_is_killed_and_the_master_stays()
+    public void The_master_keeps_its_role_when_a_slave_is_killed()
     {
         StartTogether(4);
         _cluster.RunUntilAgreed(3, "A", "B", "C", "D");
@@ -150,7 +150,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-8")]
-    public void The_master_leaves_and_the_next_oldest_follows()
+    public void The_next_oldest_node_takes_over_when_the_master_leaves()
     {
         Three_agree();
         _cluster["A"].Leave();
@@ -174,7 +174,7 @@ public sealed class ScenarioTests
         _cluster.RunUntilAgreed(3, "A", "B", "C");
     }
 
-    /// <summary>Starts nodes with some milliseconds in between, so that the first one is the oldest.</summary>
+    /// <summary>Starts the nodes 10 ms apart, so that the first node is the oldest.</summary>
     private void StartTogether(int nodes)
     {
         for (var i = 0; i < nodes; i++)

@@ -7,7 +7,7 @@ public sealed class VotingRunTests
 {
     [Fact]
     [Trait("Row", "QC-14")]
-    public void Fifty_seeds_keep_all_guarantees_under_all_faults()
+    public void All_guarantees_hold_under_all_faults_for_fifty_seeds()
     {
         var reached = new VotingCoverage();
         var failures = new List<string>();
@@ -21,7 +21,8 @@ public sealed class VotingRunTests
             }
             catch (Exception broken) when (broken is not OutOfMemoryException)
             {
-                failures.Add($"seed {seed}: {broken.Message}\n{(failures.Count == 0 ? string.Join('\n', run.LastEvents) + run.Describe() : "")}");
+                var details = failures.Count == 0 ? string.Join('\n', run.LastEvents) + run.Describe() : "";
+                failures.Add($"seed {seed}: {broken.Message}\n{details}");
             }
         }
 

@@ -1,9 +1,9 @@
 namespace ActorQuorum.Core.Raft.Log;
 
-/// <summary>The kind of a log entry. The numbers are part of the formats on disk and between nodes.</summary>
+/// <summary>The kind of a log entry. The numeric values are part of the disk and wire formats.</summary>
 internal enum EntryKind
 {
-    /// <summary>An empty entry: the first one of a leader in its term (Raft §8).</summary>
+    /// <summary>The empty entry that a leader appends at the start of its term (Raft §8).</summary>
     Noop = 0,
 
     /// <summary>A command for the state machine.</summary>
@@ -13,7 +13,7 @@ internal enum EntryKind
     Configuration = 2,
 }
 
-/// <summary>An entry of the replicated log (Raft §5.3). It is immutable, because the log, messages and the disk share the object.</summary>
+/// <summary>An entry in the replicated log (Raft §5.3). It is immutable, because the log, messages and storage share it.</summary>
 /// <param name="Index">The position in the log. Positions start at 1 and have no gaps.</param>
 /// <param name="Term">The term of the leader that appended the entry.</param>
 /// <param name="Kind">The kind of the entry.</param>

@@ -5,17 +5,16 @@ namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>State that must be durable before a dependent message is sent (Raft figure 2, "persistent state").</summary>
 /// <param name="Term">The latest known term.</param>
-/// <param name="Vote">The member that got this node's vote in <paramref name="Term"/>, or none.</param>
+/// <param name="Vote">The member that this node voted for in <paramref name="Term"/>, or none.</param>
 /// <param name="Proven">Whether this incarnation can vote and counts for quorums (docs/deviations.md, "Identity").</param>
-/// <param name="Founding">The founding members with their incarnations, as prepared by this node; empty before that.</param>
+/// <param name="Founding">The founding members and their incarnations; empty until this node has prepared or learned the list.</param>
 internal sealed record HardState(long Term, MemberId Vote, bool Proven, ImmutableArray<Voter> Founding)
 {
-    /// <summary>The state of a node that never ran.</summary>
     public static HardState Initial { get; } = new(0, MemberId.None, false, []);
 
     /// <summary>
-    /// Returns a hash (FNV-1a) of the founding members, or zero if there are none. It shows whether two logs belong to the same cluster.
-    /// Entries of another cluster can have the same index and term but a different content.
+    /// Returns an FNV-1a hash of the founding members, or zero if there are none. The hash identifies the cluster that a log belongs to,
+    /// because entries from different clusters can have the same index and term but different content.
     /// </summary>
     public static ulong FingerprintOf(ImmutableArray<Voter> view)
     {

@@ -8,16 +8,14 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <param name="IsReset">Whether the whole log is removed, including later entries, because a snapshot from the leader replaces it.</param>
 internal sealed record LogBase(long Index, long Term, bool IsReset);
 
-/// <summary>Work for the disk: the changes of one turn to the persistent state, and the messages that must wait for them.</summary>
+/// <summary>One turn's changes to the persistent state, and the messages that must wait until those changes are durable.</summary>
 /// <param name="Group">The Raft group.</param>
 /// <param name="State">The new term, vote and identity; null if unchanged.</param>
-/// <param name="TruncateFrom">The first index to remove before <paramref name="Entries"/> are appended; zero if there is no
-/// truncation.</param>
+/// <param name="TruncateFrom">The first index to remove before <paramref name="Entries"/> are appended, or zero to remove nothing.</param>
 /// <param name="Entries">Entries to append.</param>
 /// <param name="LastIndex">The last index of the log after this change.</param>
-/// <param name="Generation">The generation of the log. It rises with every truncation, so that an acknowledgement for an older one is
-/// ignored.</param>
-/// <param name="Sequence">The number of this change, which the acknowledgement repeats.</param>
+/// <param name="Generation">The log generation. Every truncation increments it, so that stale acknowledgements can be ignored.</param>
+/// <param name="Sequence">The sequence number of this request, echoed in the acknowledgement.</param>
 /// <param name="OnceDurable">Messages to send after this change is durable.</param>
 internal sealed record Persist(
     int Group, HardState? State, long TruncateFrom, ImmutableArray<Entry> Entries,

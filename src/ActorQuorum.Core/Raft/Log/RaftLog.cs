@@ -4,16 +4,14 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// The replicated log of the core. It knows which entries are durable and which were not handed to the disk yet. Entries up to the base
-/// were replaced by a snapshot (Raft §7), so they are committed.
+/// The core's in-memory log. It tracks which entries are durable and which have not been submitted to storage yet.
+/// Entries up to the base have been replaced by a snapshot (Raft §7), so they are committed.
 /// </summary>
 internal sealed class RaftLog
 {
     private readonly List<Entry> _entries;
 
-    /// <summary>
-    /// The total size of all entries up to each one, including removed entries. So the size of any range is one subtraction.
-    /// </summary>
+    /// <summary>Running totals of the entry sizes, including compacted entries, so the size of any range is one subtraction.</summary>
     private readonly List<long> _sizes = [];
     private long _goneSizeBytes;
     private long _firstUnhanded;
@@ -39,18 +37,15 @@ internal sealed class RaftLog
 
     public long FirstIndex => BaseIndex + 1;
 
-    /// <summary>The index of the last entry; zero if there was never one.</summary>
     public long LastIndex => BaseIndex + _entries.Count;
 
-    /// <summary>The term of the last entry; zero if there was never one.</summary>
     public long LastTerm => TermAt(LastIndex);
 
     public long DurableIndex { get; private set; }
 
-    /// <summary>Rises with every truncation. An acknowledgement for an older generation can refer to removed entries.</summary>
+    /// <summary>Incremented by every truncation. An acknowledgement for an older generation may refer to removed entries.</summary>
     public long Generation { get; private set; }
 
-    /// <summary>Whether there are changes to hand to the disk.</summary>
     public bool HasUnhanded => _truncatedFrom > 0 || _firstUnhanded <= LastIndex || _unhandedBase is not null;
 
     public Entry this[long index] => _entries[(int)(index - BaseIndex - 1)];
@@ -62,7 +57,7 @@ internal sealed class RaftLog
 
     /// <summary>
     /// Whether the entry at <paramref name="index"/> has this term (the consistency check of Raft §5.3). Entries before the base are
-    /// committed, so every leader has the same ones.
+    /// committed and therefore match every leader's log.
     /// </summary>
     public bool Matches(long index, long term) => index < BaseIndex || (index <= LastIndex && TermAt(index) == term);
 
@@ -70,8 +65,8 @@ internal sealed class RaftLog
     public bool IsUpToDate(long lastIndex, long lastTerm) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
 
     /// <summary>
-    /// Returns the last index up to <paramref name="index"/> whose term is not greater than <paramref name="term"/>. Two logs can match
-    /// only up to there. An index before the base is returned unchanged, because its term is unknown.
+    /// Returns the last index up to <paramref name="index"/> whose term is at most <paramref name="term"/>. The leader's and follower's
+    /// logs cannot match beyond that index. An index before the base is returned unchanged, because its term is unknown.
     /// </summary>
     public long LastPossibleMatch(long index, long term)
     {
@@ -106,7 +101,9 @@ internal sealed class RaftLog
     /// <summary>Raft §7: removes the entries up to <paramref name="index"/>, because a snapshot has replaced them.</summary>
     public void CompactTo(long index)
     {
-        Invariant.Check(index > BaseIndex && index <= DurableIndex, $"a compaction up to entry {index}, but the log starts after entry {BaseIndex} and is durable up to {DurableIndex}");
+        Invariant.Check(
+            index > BaseIndex && index <= DurableIndex,
+            $"cannot compact up to entry {index}: the log starts after entry {BaseIndex} and is durable up to {DurableIndex}");
         var term = TermAt(index);
         _goneSizeBytes = SizeUpTo(index);
         _entries.RemoveRange(0, (int)(index - BaseIndex));
@@ -133,7 +130,7 @@ internal sealed class RaftLog
     public long SizeBetween(long after, long last) => SizeUpTo(last) - SizeUpTo(after);
 
     /// <summary>
-    /// Returns the lowest index after which all entries up to <paramref name="last"/> have at most <paramref name="sizeBytes"/> in total.
+    /// Returns the lowest index such that the entries after it, up to <paramref name="last"/>, fit in <paramref name="sizeBytes"/>.
     /// The result is never before the base.
     /// </summary>
     public long MinIndexWithin(long last, long sizeBytes)
@@ -145,13 +142,14 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Returns entries from <paramref name="from"/> up to <paramref name="last"/>: at least one, and then at most <paramref
-    /// name="sizeBytes"/>.
+    /// Returns as many entries from <paramref name="from"/> to <paramref name="last"/> as fit in <paramref name="sizeBytes"/>.
+    /// The first entry is included even if it exceeds the limit.
     /// </summary>
     public ImmutableArray<Entry> Slice(long from, long last, long sizeBytes)
     {
         // Followers without a backlog need the same entries in the same turn, so they share one array.
-        if (_lastSlice.From == from && _lastSlice.Last == last && _lastSlice.SizeBytes == sizeBytes && IsCurrent(_lastSlice.Entries)) return _lastSlice.Entries;
+        if (_lastSlice.From == from && _lastSlice.Last == last && _lastSlice.SizeBytes == sizeBytes && IsCurrent(_lastSlice.Entries))
+            return _lastSlice.Entries;
         var count = 0;
         for (long size = 0; from + count <= last; count++)
         {
@@ -166,7 +164,7 @@ internal sealed class RaftLog
         return entries;
     }
 
-    /// <summary>Returns the changes since the last call, for the disk.</summary>
+    /// <summary>Returns the changes since the last call, which the caller must submit to storage.</summary>
     public (LogBase? Base, long TruncateFrom, ImmutableArray<Entry> Entries) TakeUnhanded()
     {
         var result = (_unhandedBase, _truncatedFrom, _firstUnhanded > LastIndex ? [] : Slice(_firstUnhanded, LastIndex, long.MaxValue));
@@ -177,7 +175,7 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Notes that entries are durable. Acknowledgements for an older generation are ignored, because those entries may have been truncated.
+    /// Marks entries as durable. Acknowledgements for an older generation are ignored, because those entries may have been truncated.
     /// </summary>
     public void Acknowledge(long lastIndex, long generation)
     {

@@ -4,19 +4,20 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// The metadata of a snapshot (Raft §7): its last entry, and the configuration at that entry. A joint configuration is stored completely.
+/// The metadata of a snapshot (Raft §7): its last entry and the configuration at that entry, which may be joint.
 /// </summary>
 /// <param name="Index">The index of the last entry in the snapshot; zero if there is no snapshot.</param>
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Membership">The latest configuration up to <paramref name="Index"/>.</param>
-/// <param name="Founding">The founding members: the voters of the log's first configuration, or the single member after <see
-/// cref="ClusterOfOne"/> (docs/deviations.md, "Identity").</param>
+/// <param name="Founding">
+/// The founding members: the voters in the log's first configuration, or the single member left by <see cref="ClusterOfOne"/>
+/// (docs/deviations.md, "Identity").
+/// </param>
 internal sealed record SnapshotMetadata(long Index, long Term, Membership Membership, ImmutableArray<Voter> Founding)
 {
-    /// <summary>The metadata of an empty state.</summary>
     public static SnapshotMetadata None { get; } = new(0, 0, Membership.Empty, []);
 
-    /// <summary>Returns the metadata after <paramref name="entries"/> were applied. They must directly follow this metadata.</summary>
+    /// <summary>Returns the metadata after applying <paramref name="entries"/>, which must directly follow <see cref="Index"/>.</summary>
     public SnapshotMetadata After(ReadOnlySpan<Entry> entries)
     {
         if (entries.IsEmpty) return this;
@@ -44,7 +45,6 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
         return writer.ToArray();
     }
 
-    /// <summary>Decodes the metadata. Returns false if the bytes are invalid.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out SnapshotMetadata metadata)
     {
         metadata = None;

@@ -3,15 +3,15 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// Turns one member into a cluster of its own, using only its disk and without the consent of the others (docs/deviations.md, "Identity").
+/// Turns a member into a single-node cluster by rewriting its disk, without consulting other members (docs/deviations.md, "Identity").
 /// This is safe only because members of the old cluster ignore messages with the new cluster id.
 /// </summary>
 internal static class ClusterOfOne
 {
     /// <summary>
-    /// Returns the new content of the disk. All entries stay, because a single node cannot know which ones were committed. A configuration
-    /// with only this member is appended. The latest configuration is in force (Raft §6), so earlier ones have no effect. After its start,
-    /// the member wins an election and commits an entry of its own term, which also commits all earlier entries (§5.4.2).
+    /// Returns the new durable state. All entries are kept, because a single node cannot know which were committed. A configuration
+    /// containing only this member is appended and supersedes all earlier ones (Raft §6). When the member starts, it wins an election
+    /// and commits an entry in its own term, which also commits all earlier entries (§5.4.2).
     /// </summary>
     /// <param name="held">The current content of the disk.</param>
     /// <param name="self">The member with a new incarnation, because its old messages belong to another cluster.</param>
@@ -21,7 +21,7 @@ internal static class ClusterOfOne
         var snapshot = held.Snapshot;
         Invariant.Check(
             snapshot.Index >= held.Base.Index && snapshot.Index <= held.LastIndex,
-            $"a snapshot up to {snapshot.Index} of a log from {held.Base.Index + 1} to {held.LastIndex}");
+            $"the snapshot ends at entry {snapshot.Index}, but the log covers entries {held.Base.Index + 1} to {held.LastIndex}");
 
         var term = Math.Max(held.State.Term, held.LastTerm) + 1;
         var index = held.LastIndex + 1;

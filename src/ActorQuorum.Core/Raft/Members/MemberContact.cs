@@ -1,19 +1,18 @@
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// A member's name and addresses. Configuration entries contain them, so that members can be added that are in no configuration file.
+/// A member's name and addresses. They are stored in the log, so that a new member does not have to appear in any configuration file.
 /// </summary>
 /// <param name="Name">The name; empty if unknown.</param>
 /// <param name="Peer">The address for other members, as <c>host:port</c>; empty if unknown.</param>
 /// <param name="Client">The address for clients, as <c>host:port</c>; empty if unknown.</param>
 internal sealed record MemberContact(string Name, string Peer, string Client)
 {
-    /// <summary>The largest size of each string in UTF-8.</summary>
+    /// <summary>The maximum size of each string in UTF-8.</summary>
     public const int TextSizeBytes = 255;
 
     public static MemberContact Unknown { get; } = new("", "", "");
 
-    /// <summary>Whether all three strings are short enough.</summary>
     public bool IsWithinBounds => IsShort(Name) && IsShort(Peer) && IsShort(Client);
 
     /// <summary>Returns this contact, with missing values taken from <paramref name="other"/>.</summary>

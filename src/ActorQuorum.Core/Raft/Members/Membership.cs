@@ -4,11 +4,11 @@ namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
 /// The members of a cluster, with their roles and data directories. During joint consensus (Raft §6), a quorum is a majority of both
-/// configurations. Only this class knows what a quorum is.
+/// configurations. All quorum calculations are in this class.
 /// </summary>
 internal sealed class Membership
 {
-    /// <summary>The largest number of members, including learners.</summary>
+    /// <summary>The limit includes learners.</summary>
     public const int MaxMembers = 64;
 
     /// <summary>Creates a membership of <paramref name="voters"/>, which must be in ascending order of their ids.</summary>
@@ -45,7 +45,6 @@ internal sealed class Membership
     /// <summary>Creates a membership of voters that are not bound to a data directory yet.</summary>
     public static Membership Unbound(ImmutableArray<MemberId> members) => new([.. members.Select(id => new Voter(id, 0))]);
 
-    /// <summary>Returns a member, or null if there is none with this id.</summary>
     public ClusterMember? Find(MemberId id)
     {
         foreach (var member in Members)
@@ -60,18 +59,15 @@ internal sealed class Membership
     public ulong BindingOf(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
-    /// Whether this configuration, as the entry at <paramref name="index"/>, founds a new cluster (<see cref="ClusterOfOne"/>). Only then
-    /// is a member added as a voter. In normal changes, it is first added as a learner.
+    /// Whether this configuration, stored at <paramref name="index"/>, founds a new cluster (<see cref="ClusterOfOne"/>). That is the
+    /// only case in which an entry adds a member directly as a voter. Normal changes add it as a learner first.
     /// </summary>
     public bool IsFoundedAt(long index) => Members.Any(member => member.IsVoter && member.Session == index);
 
-    /// <summary>Returns a membership in which the member is bound to another data directory.</summary>
     public Membership Bind(MemberId id, ulong incarnation) =>
         Select(member => member.Id == id ? member with { Incarnation = incarnation } : member);
 
-    /// <summary>
-    /// Returns a membership with each member replaced by the result of <paramref name="become"/>. Members with the result null are removed.
-    /// </summary>
+    /// <summary>Maps each member through <paramref name="become"/>, and drops the members that map to null.</summary>
     public Membership Select(Func<ClusterMember, ClusterMember?> become) =>
         new([.. Members.Select(become).OfType<ClusterMember>()]);
 
@@ -96,10 +92,8 @@ internal sealed class Membership
         return IsJoint ? Math.Min(index, MajorityOf(Outgoing, reached)) : index;
     }
 
-    /// <summary>Encodes the payload of a configuration entry.</summary>
     public byte[] Encode() => MembershipEncoding.Encode(this);
 
-    /// <summary>Decodes the payload of a configuration entry.</summary>
     public static Membership Decode(ReadOnlySpan<byte> bytes)
     {
         var isWhole = MembershipEncoding.TryDecode(bytes, out var membership);

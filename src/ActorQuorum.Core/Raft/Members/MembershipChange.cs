@@ -2,31 +2,26 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Core.Raft.Members;
 
-/// <summary>A member to add.</summary>
-/// <param name="Id">The new id, which no member has yet.</param>
-/// <param name="Contact">The name and addresses.</param>
+/// <summary>A member to add. Its id must not be in use.</summary>
 internal sealed record Newcomer(MemberId Id, MemberContact Contact);
 
-/// <summary>A requested membership change. All kinds are in this file.</summary>
+/// <summary>A requested membership change. All change types are declared in this file.</summary>
 internal abstract record MembershipChange
 {
-    /// <summary>Encodes the change, to forward it to the leader.</summary>
+    /// <summary>Encodes the change for forwarding to the leader.</summary>
     public byte[] Encode() => MembershipChangeEncoding.Encode(this);
 
-    /// <summary>Decodes a change. Returns false if the bytes are invalid.</summary>
-    public static bool TryDecode(ReadOnlySpan<byte> bytes, out MembershipChange? change) => MembershipChangeEncoding.TryDecode(bytes, out change);
+    public static bool TryDecode(ReadOnlySpan<byte> bytes, out MembershipChange? change) =>
+        MembershipChangeEncoding.TryDecode(bytes, out change);
 }
 
 /// <summary>
-/// Adds members that become voters together, as soon as all of them have caught up. The caller gets its answer when they are learners,
-/// because their processes are started only then. If they do not catch up in time, they stay learners.
+/// Adds members as learners, and promotes them together once all have caught up. The request completes as soon as they are learners,
+/// because the caller starts their processes only afterwards. They remain learners if they do not catch up within the timeout.
 /// </summary>
-/// <param name="Newcomers">The members to add.</param>
-/// <param name="Timeout">How long a leader waits for them to catch up.</param>
 internal sealed record AttachMembers(ImmutableArray<Newcomer> Newcomers, TimeSpan Timeout) : MembershipChange;
 
-/// <summary>Adds members without a vote. They stay learners until they are promoted.</summary>
-/// <param name="Newcomers">The members to add.</param>
+/// <summary>Adds non-voting members, which remain learners until they are explicitly promoted.</summary>
 internal sealed record AddLearners(ImmutableArray<Newcomer> Newcomers) : MembershipChange;
 
 /// <summary>Turns learners that have caught up into voters.</summary>
@@ -35,20 +30,18 @@ internal sealed record PromoteMembers(ImmutableArray<MemberId> Members) : Member
 /// <summary>Removes voters or learners.</summary>
 internal sealed record DetachMembers(ImmutableArray<MemberId> Members) : MembershipChange;
 
-/// <summary>Changes the name or an address of a member.</summary>
-/// <param name="Member">The id of the member.</param>
-/// <param name="Contact">The new values. Empty ones stay unchanged.</param>
+/// <summary>Changes a member's name or addresses. An empty string leaves the current value unchanged.</summary>
 internal sealed record UpdateContact(MemberId Member, MemberContact Contact) : MembershipChange;
 
 internal enum MembershipRefusal
 {
     /// <summary>
-    /// This node is not the leader, or hands over its leadership before it removes itself. Nothing was done. Ask the leader.
+    /// This node is not the leader, or is handing over leadership before its own removal. Nothing was changed. Retry on the leader.
     /// </summary>
     NotLeader = 0,
 
     /// <summary>
-    /// The leader has not committed an entry of its term yet, or has not heard the other members yet. Nothing was done. Try again soon.
+    /// The leader has not yet committed an entry in its term or heard from the other members. Nothing was changed. Retry shortly.
     /// </summary>
     NotReady = 1,
 
@@ -71,10 +64,10 @@ internal enum MembershipRefusal
     /// <summary>The cluster would have too many members.</summary>
     TooMany = 8,
 
-    /// <summary>A majority of the new voters does not answer, so the change could never be completed.</summary>
+    /// <summary>The leader cannot reach a majority of the new voters, so the change could never complete.</summary>
     NoMajority = 9,
 
-    /// <summary>The leader lost its leadership after it had begun the change. The change can still take effect.</summary>
+    /// <summary>The leader lost leadership after starting the change. The change may still take effect.</summary>
     OutcomeUnknown = 10,
 
     /// <summary>A member has no id, or its name or an address is too long.</summary>

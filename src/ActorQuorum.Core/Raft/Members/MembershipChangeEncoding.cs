@@ -44,7 +44,6 @@ internal static class MembershipChangeEncoding
         return writer.ToArray();
     }
 
-    /// <summary>Decodes a change. Returns false if the bytes are invalid.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out MembershipChange? change)
     {
         var reader = new ByteReader(bytes);
@@ -102,7 +101,7 @@ internal static class MembershipChangeEncoding
         return ids.ToImmutable();
     }
 
-    /// <summary>Reads a count. Marks the data as invalid if the count is too large, before memory is allocated.</summary>
+    /// <summary>Rejects an oversized count before any memory is allocated for it.</summary>
     private static int ReadCount(ref ByteReader reader)
     {
         var count = reader.UInt16();

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// Encodes and decodes configurations. If only ids and incarnations of voters are known, the original format is used: one pair after
-/// another. The newer format starts with zero, which is not a valid id, and a version.
+/// Encodes and decodes configurations. The original format is a list of (id, incarnation) pairs, and is used if there is nothing else
+/// to store. The newer format starts with a zero, which is never a valid id, followed by a version number.
 /// </summary>
 internal static class MembershipEncoding
 {
@@ -29,7 +29,6 @@ internal static class MembershipEncoding
         return writer.ToArray();
     }
 
-    /// <summary>Decodes a configuration. Returns false if the bytes are invalid.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out Membership membership)
     {
         membership = Membership.Empty;
@@ -61,7 +60,6 @@ internal static class MembershipEncoding
         return new(name, peer, reader.Text(MemberContact.TextSizeBytes));
     }
 
-    /// <summary>Writes the id and the incarnation of a member.</summary>
     public static void WriteBinding(ByteWriter writer, Voter member)
     {
         writer.UInt64(member.Id.Value);
@@ -106,7 +104,7 @@ internal static class MembershipEncoding
         };
     }
 
-    /// <summary>Whether the members are in ascending order without duplicates, and there is a voter.</summary>
+    /// <summary>Whether the ids are strictly ascending and there is at least one voter.</summary>
     private static bool IsOrdered(Membership membership)
     {
         for (var i = 0; i < membership.Members.Length; i++)

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// All configurations in the log. A configuration is in force as soon as it is appended, and is removed by a truncation (Raft §6).
+/// All configurations in the log. A configuration takes effect as soon as it is appended, and is rolled back if truncated (Raft §6).
 /// </summary>
 internal sealed class MembershipHistory(Membership founding)
 {
@@ -18,8 +18,8 @@ internal sealed class MembershipHistory(Membership founding)
     public long LatestIndex => _configurations[^1].Index;
 
     /// <summary>
-    /// The founding members: the voters in the first leader's configuration, or the single member after <see cref="ClusterOfOne"/>.
-    /// Snapshots contain them, because that entry can be compacted.
+    /// The voters in the first leader's configuration, or the single member left by <see cref="ClusterOfOne"/>.
+    /// Snapshots store the founders too, because compaction removes the entry that lists them.
     /// </summary>
     public ImmutableArray<Voter> Founders
     {
@@ -56,11 +56,10 @@ internal sealed class MembershipHistory(Membership founding)
         if (entry.Kind == EntryKind.Configuration) _configurations.Add((entry.Index, Membership.Decode(entry.Payload.Span)));
     }
 
-    /// <summary>Updates the history after a truncation.</summary>
     public void TruncatedFrom(long index) => _configurations.RemoveAll(c => c.Index >= index && c.Index > 0);
 
     /// <summary>
-    /// Replaces the configuration before the first entry when the cluster is founded. A configuration from a snapshot is newer and stays.
+    /// Sets the initial configuration when the cluster is founded, unless a newer configuration was restored from a snapshot.
     /// </summary>
     public void Found(Membership membership)
     {

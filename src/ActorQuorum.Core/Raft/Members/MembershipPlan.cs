@@ -8,7 +8,7 @@ namespace ActorQuorum.Core.Raft.Members;
 /// <param name="Text">The details of a refusal, for the caller.</param>
 internal readonly record struct MembershipPlan(Membership? Next, MembershipRefusal Refusal, string Text)
 {
-    /// <summary>Plans a change of the configuration <paramref name="now"/>. The new entry will be at <paramref name="index"/>.</summary>
+    /// <summary>Plans a change to <paramref name="now"/>. The new configuration will be appended at <paramref name="index"/>.</summary>
     public static MembershipPlan For(Membership now, MembershipChange change, long index) => change switch
     {
         AttachMembers attach => Add(now, attach.Newcomers, attach.Timeout, index),
@@ -20,8 +20,12 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
     };
 
     /// <summary>Creates the joint configuration. Current voters vote in C_old, and future voters in C_new.</summary>
-    public static Membership Joint(Membership now, Func<ClusterMember, bool> willVote) => now.Select(member =>
-        member with { IsOutgoing = member.IsVoter, IsVoter = willVote(member), Timeout = willVote(member) ? TimeSpan.Zero : member.Timeout });
+    public static Membership Joint(Membership now, Func<ClusterMember, bool> willVote) => now.Select(member => member with
+    {
+        IsOutgoing = member.IsVoter,
+        IsVoter = willVote(member),
+        Timeout = willVote(member) ? TimeSpan.Zero : member.Timeout,
+    });
 
     /// <summary>Creates C_new from a joint configuration. Members that were voters only in C_old are removed.</summary>
     public static Membership LeaveJoint(Membership joint) => joint.Select(member =>
@@ -55,10 +59,12 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
         {
             if (now.Find(id) is not { } member) return NoSuchMember(id);
-            if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{NameOf(member)} votes already");
+            if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{NameOf(member)} is already a voter");
         }
 
-        return ids.IsEmpty ? Refuse(MembershipRefusal.NoSuchMember, "the request contains no members") : Go(Joint(now, member => member.IsVoter || ids.Contains(member.Id)));
+        return ids.IsEmpty
+            ? Refuse(MembershipRefusal.NoSuchMember, "the request contains no members")
+            : Go(Joint(now, member => member.IsVoter || ids.Contains(member.Id)));
     }
 
     private static MembershipPlan Detach(Membership now, ImmutableArray<MemberId> ids)

@@ -1,12 +1,10 @@
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>
-/// Row QC-2: compares two candidates. Names, addresses and ids break ties, so two candidates are never equal, whatever their clocks and
-/// ports say.
+/// Row QC-2: sorts the better candidate first. Names, addresses and ids break ties, so two different candidates never compare equal.
 /// </summary>
 internal sealed class CandidateOrder(VotingMetric metric) : IComparer<VotingMember>
 {
-    /// <summary>Sorts the better candidate first.</summary>
     public int Compare(VotingMember? x, VotingMember? y)
     {
         if (ReferenceEquals(x, y)) return 0;

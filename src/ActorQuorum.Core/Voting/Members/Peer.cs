@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Voting.Members;
 
-/// <summary>The knowledge of this node about another one. All times are measured by this node's clock.</summary>
+/// <summary>What this node knows about another node. Times use this node's clock unless stated otherwise.</summary>
 internal sealed class Peer(VotingMember member, TimeSpan metAt)
 {
     public static readonly TimeSpan Never = TimeSpan.FromDays(-36500);
@@ -9,35 +9,33 @@ internal sealed class Peer(VotingMember member, TimeSpan metAt)
 
     public MemberId Id => Member.Id;
 
-    /// <summary>Whether another peer has ever had the same name. If not, names need not be compared.</summary>
+    /// <summary>Whether another peer has ever had the same name. If not, the search for duplicates can be skipped.</summary>
     public bool HasNamesake { get; set; }
 
-    /// <summary>The time when this node first learned of it.</summary>
     public TimeSpan MetAt { get; } = metAt;
 
-    /// <summary>The time from which messages are expected: when it was met, or added to the roster.</summary>
+    /// <summary>When this node began expecting messages from the peer: at discovery, or when the peer entered the roster.</summary>
     public TimeSpan ExpectedAt { get; set; } = metAt;
 
-    /// <summary>The time when its current entry was added to the roster.</summary>
+    /// <summary>When this node learned of the peer's current roster entry.</summary>
     public TimeSpan RosteredAt { get; set; } = Never;
 
     public TimeSpan HeardAt { get; set; } = Never;
 
-    /// <summary>The sending time of this node's last beat that it answered. It certainly heard this node until then.</summary>
+    /// <summary>The send time of this node's latest beat that the peer has acknowledged.</summary>
     public TimeSpan AnsweredAt { get; set; } = Never;
 
-    /// <summary>The sending time of this node's last beat that it answered while it followed this node as master.</summary>
+    /// <summary>Like <see cref="AnsweredAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>
     public TimeSpan FollowedAt { get; set; } = Never;
 
-    /// <summary>The peer's own time in its last beat. The next beat to it returns this value.</summary>
+    /// <summary>The send time of the peer's latest message, by the peer's clock. The next beat to the peer echoes it.</summary>
     public TimeSpan EchoStamp { get; set; }
 
     public long LastSequence { get; set; }
 
-    /// <summary>Its last beat; null before the first one.</summary>
     public Beat? Last { get; set; }
 
-    /// <summary>Whether both nodes hear each other, as of the last check.</summary>
+    /// <summary>Whether messages were getting through in both directions at the last check.</summary>
     public bool IsLive { get; set; }
 
     public bool WasLive { get; set; }
@@ -48,12 +46,11 @@ internal sealed class Peer(VotingMember member, TimeSpan metAt)
 
     public RosterStamp RosterSent { get; set; }
 
-    /// <summary>The epoch in which that roster was sent.</summary>
     public VotingEpoch RosterSentEpoch { get; set; }
 
     public TimeSpan ContactsSentAt { get; set; } = Never;
 
-    /// <summary>The time to wait before the list is sent again.</summary>
+    /// <summary>How long to wait before resending the contact list.</summary>
     public TimeSpan ContactsPause { get; set; }
 
     public TimeSpan RefusedAt { get; set; } = Never;
@@ -62,6 +59,8 @@ internal sealed class Peer(VotingMember member, TimeSpan metAt)
 
     public bool ClaimsToAct => Last?.ClaimState == ClaimState.Acting;
 
-    /// <summary>Whether it could help to found a new formation, because it has none, or only one without a majority.</summary>
-    public bool IsUnbound => Last is { } last && last.Participation != Participation.Abstaining && (last.Epoch.IsNone || last.Participation == Participation.Waiting);
+    /// <summary>Whether the peer can help found a new formation, because it has no formation or its formation has no majority.</summary>
+    public bool IsUnbound =>
+        Last is { } last && last.Participation != Participation.Abstaining
+        && (last.Epoch.IsNone || last.Participation == Participation.Waiting);
 }

@@ -3,20 +3,19 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>
-/// The version of a formation's roster. Only the master of epoch <paramref name="Counter"/> changes it, so equal stamps mean equal rosters.
+/// The version of a formation's roster. Only an epoch's master changes the roster in that epoch, so equal stamps mean equal rosters.
 /// </summary>
-/// <param name="Counter">The counter of the epoch.</param>
-/// <param name="Version">The number of the master's change.</param>
+/// <param name="Counter">The epoch counter.</param>
+/// <param name="Version">Incremented for each change within the epoch.</param>
 internal readonly record struct RosterStamp(long Counter, long Version) : IComparable<RosterStamp>
 {
-    /// <inheritdoc/>
-    public int CompareTo(RosterStamp other) => Counter != other.Counter ? Counter.CompareTo(other.Counter) : Version.CompareTo(other.Version);
+    public int CompareTo(RosterStamp other) =>
+        Counter != other.Counter ? Counter.CompareTo(other.Counter) : Version.CompareTo(other.Version);
 }
 
 /// <summary>A member in the roster of its formation.</summary>
 /// <param name="Member">The member.</param>
-/// <param name="Since">The sequence number of the message with which it asked to join. If it asks to join a formation again, this entry is
-/// no longer valid.</param>
+/// <param name="Since">The sequence number of the member's join request. A later join request invalidates this entry.</param>
 internal sealed record RosterEntry(VotingMember Member, long Since)
 {
     public MemberId Id => Member.Id;
@@ -24,7 +23,7 @@ internal sealed record RosterEntry(VotingMember Member, long Since)
 
 /// <summary>
 /// The members of a formation that count for a majority, live or lost. Only an acting master changes the roster. During a change, a
-/// decision needs a majority of the old and of the new members (Raft §6), so that any two majorities overlap.
+/// decision needs a majority of both the old and the new members (Raft §6), so that any two majorities overlap.
 /// </summary>
 /// <param name="Stamp">The version of the roster.</param>
 /// <param name="Members">The members, in ascending order of their ids.</param>
@@ -36,7 +35,6 @@ internal sealed record Roster(RosterStamp Stamp, ImmutableArray<RosterEntry> Mem
 
     public bool IsChanging => !Before.IsEmpty;
 
-    /// <summary>Returns the entry of a member, or null.</summary>
     public RosterEntry? Find(MemberId id)
     {
         var (low, high) = (0, Members.Length - 1);
@@ -55,8 +53,7 @@ internal sealed record Roster(RosterStamp Stamp, ImmutableArray<RosterEntry> Mem
     public bool Contains(MemberId id) => Find(id) is not null;
 
     /// <summary>
-    /// Whether the members for which <paramref name="speaks"/> is true are a majority. Members for which <paramref name="isGone"/> is true
-    /// are not counted.
+    /// Whether the members that match <paramref name="speaks"/> are a majority, ignoring those that match <paramref name="isGone"/>.
     /// </summary>
     public bool IsMajority(Func<MemberId, bool> speaks, Func<MemberId, bool> isGone)
     {

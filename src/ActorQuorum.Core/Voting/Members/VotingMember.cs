@@ -1,22 +1,17 @@
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>
-/// One start of a node. After a restart, a node has the same name, but a new start time and a new <see cref="Id"/>. So nobody expects it to
-/// keep the promises of its earlier start.
+/// One incarnation of a node. A restarted node keeps its name but gets a new start time and <see cref="Id"/>, so other nodes do not
+/// expect it to honor promises made before the restart.
 /// </summary>
-/// <param name="Id">The id of this start (<see cref="IdOf"/>).</param>
+/// <param name="Id">The id of this incarnation (<see cref="IdOf"/>).</param>
 /// <param name="Name">The name of the node, with at most <see cref="VotingOptions.NameLength"/> characters.</param>
 /// <param name="Host">The host for connections from other nodes.</param>
 /// <param name="Port">The port for connections from other nodes.</param>
-/// <param name="BirthMs">The start time by its own clock, in milliseconds since 1970.</param>
+/// <param name="BirthMs">The start time, in Unix milliseconds by the node's own clock.</param>
 internal sealed record VotingMember(MemberId Id, string Name, string Host, int Port, long BirthMs)
 {
-    /// <summary>Computes the id of a start, as a hash of all its properties.</summary>
-    /// <param name="name">The name of the node.</param>
-    /// <param name="host">The host of the node.</param>
-    /// <param name="port">The port of the node.</param>
-    /// <param name="birthMs">The start time.</param>
-    /// <param name="salt">A random number that distinguishes two starts in the same millisecond.</param>
+    /// <summary>Hashes the properties into an id. The random salt distinguishes incarnations started in the same millisecond.</summary>
     public static MemberId IdOf(string name, string host, int port, long birthMs, ulong salt)
     {
         var hash = Mixed(salt, 0x0A11CE);
@@ -28,8 +23,8 @@ internal sealed record VotingMember(MemberId Id, string Name, string Host, int P
     }
 
     /// <summary>
-    /// Rows QC-5 and QC-6: whether this is a later start of the same node. It has the same name on any port, or the same address and start
-    /// time.
+    /// Rows QC-5 and QC-6: whether this is a new incarnation of <paramref name="former"/>. Either the name must match, or both the
+    /// address and the start time.
     /// </summary>
     public bool IsReturnOf(VotingMember former) =>
         Id != former.Id && (Name == former.Name || (Host == former.Host && Port == former.Port && BirthMs == former.BirthMs));

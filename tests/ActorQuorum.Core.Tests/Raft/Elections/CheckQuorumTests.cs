@@ -19,7 +19,7 @@ public sealed class CheckQuorumTests
     }
 
     [Fact]
-    public void A_leader_with_exactly_a_quorum_continues()
+    public void A_leader_with_exactly_a_quorum_remains_leader()
     {
         var cluster = CoreCluster.Of(5);
         var leader = cluster.Elect(1);
@@ -42,7 +42,7 @@ public sealed class CheckQuorumTests
     }
 
     [Fact]
-    public void A_leader_that_steps_down_refuses_its_waiting_reads_and_new_proposals()
+    public void A_leader_that_steps_down_rejects_pending_reads_and_new_proposals()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -56,7 +56,7 @@ public sealed class CheckQuorumTests
     }
 
     [Fact]
-    public void Followers_without_a_vote_do_not_count_towards_the_quorum()
+    public void Followers_that_cannot_vote_do_not_count_towards_the_quorum()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);

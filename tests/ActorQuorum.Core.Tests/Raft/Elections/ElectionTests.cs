@@ -32,7 +32,7 @@ public sealed class ElectionTests
     [InlineData(3, 2)]
     [InlineData(4, 3)]
     [InlineData(5, 3)]
-    public void Exactly_a_majority_of_votes_elects(int members, int quorum)
+    public void A_candidate_wins_as_soon_as_it_has_a_majority(int members, int quorum)
     {
         var cluster = CoreCluster.Of(members);
         var node = cluster[1];
@@ -66,7 +66,7 @@ public sealed class ElectionTests
 
     [Fact]
     [Trait("Row", "RN-9")]
-    public void A_single_node_leads_and_commits_alone()
+    public void A_single_node_becomes_leader_and_commits_alone()
     {
         var cluster = CoreCluster.Of(1);
         cluster.RunUntil(() => cluster[1].Role == Role.Leader);
@@ -90,7 +90,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_repeated_request_of_the_same_candidate_gets_the_same_answer()
+    public void A_repeated_request_from_the_same_candidate_gets_the_same_answer()
     {
         var node = CoreCluster.Of(3)[1];
         node.Hear(node.Peer(2).AsksVote(5));
@@ -165,7 +165,7 @@ public sealed class ElectionTests
         node.Hear(node.Peer(2).Votes(1), node.Peer(3).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Candidate);
         node.Hear(node.Peer(4).Votes(1, isGranted: false));
-        node.Role.ShouldBe(Role.Candidate, "two of five refuse: it may still win");
+        node.Role.ShouldBe(Role.Candidate, "only two of five have refused, so the candidate can still win");
         node.Hear(node.Peer(5).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Follower);
         node.RoleChanges[^1].Cause.ShouldBe(RoleCause.ElectionLost);
@@ -194,7 +194,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void An_answer_with_a_higher_term_makes_a_leader_step_down()
+    public void A_reply_with_a_higher_term_makes_a_leader_step_down()
     {
         foreach (var word in new Func<Peer, RaftMessage>[] { p => p.Acknowledges(9, 0), p => p.Confirms(9, 0), p => p.Refuses(9, 1, 0, 0) })
         {
@@ -302,7 +302,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Votes_of_nodes_outside_the_cluster_do_not_count()
+    public void Votes_from_nodes_outside_the_cluster_do_not_count()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeCandidate(node);
@@ -312,11 +312,11 @@ public sealed class ElectionTests
         node.Hear(node.Peer(2).Votes(1));
         node.Role.ShouldBe(Role.Leader);
         node.Hear(new Peer(9, node).Acknowledges(7, 1), new Peer(8, node).Confirms(7, 1));
-        node.Term.ShouldBe(1, "a request from outside the cluster changes nothing");
+        node.Term.ShouldBe(1, "a reply from outside the cluster changes nothing");
     }
 
     [Fact]
-    public void Messages_of_other_groups_or_for_other_members_are_ignored()
+    public void Messages_for_other_groups_or_other_members_are_ignored()
     {
         var node = CoreCluster.Of(3)[1];
         node.Hear(node.Peer(2).AsksVote(5) with { Group = 1 });

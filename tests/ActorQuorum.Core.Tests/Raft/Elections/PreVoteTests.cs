@@ -99,7 +99,7 @@ public sealed class PreVoteTests
     }
 
     [Fact]
-    public void A_node_with_an_active_leader_refuses_and_keeps_its_term()
+    public void A_node_with_an_active_leader_refuses_to_vote_and_keeps_its_term()
     {
         foreach (var isPreVote in new[] { true, false })
         {
@@ -115,7 +115,7 @@ public sealed class PreVoteTests
     }
 
     [Fact]
-    public void A_leader_with_a_quorum_refuses()
+    public void A_leader_with_a_quorum_refuses_to_vote()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -161,10 +161,12 @@ public sealed class PreVoteTests
     }
 
     [Fact]
-    public void Each_message_of_an_old_term_is_answered_with_the_new_term()
+    public void Each_message_from_an_old_term_is_answered_with_the_new_term()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 7)[1];
-        foreach (var word in new Func<Peer, RaftMessage>[] { p => p.Beats(3), p => p.Appends(3, 0, 0, []), p => p.AsksVote(3), p => p.AsksPreVote(3) })
+        Func<Peer, RaftMessage>[] staleMessages =
+            [p => p.Beats(3), p => p.Appends(3, 0, 0, []), p => p.AsksVote(3), p => p.AsksPreVote(3)];
+        foreach (var word in staleMessages)
         {
             node.Hear(word(node.Peer(3)));
             node.Peer(3).Takes().ShouldHaveSingleItem().Term.ShouldBe(7);
@@ -172,7 +174,7 @@ public sealed class PreVoteTests
     }
 
     [Fact]
-    public void A_leader_learns_a_higher_term_from_an_answer_and_a_new_election_follows()
+    public void A_leader_learns_a_higher_term_from_a_reply_and_a_new_election_follows()
     {
         var cluster = CoreCluster.Of(3, _ => [], n => n == 3 ? 8 : 0);
         var leader = cluster[1];

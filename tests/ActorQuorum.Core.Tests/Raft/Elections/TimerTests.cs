@@ -3,7 +3,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Elections;
 
-/// <summary>Deadlines of elections and heartbeats. After a pause, a process first reads the waiting messages.</summary>
+/// <summary>Election and heartbeat deadlines. After a pause, a node handles its queued messages before it times out.</summary>
 public sealed class TimerTests
 {
     [Fact]
@@ -58,7 +58,7 @@ public sealed class TimerTests
     }
 
     [Fact]
-    public void A_paused_leader_reads_the_answers_of_its_followers_before_it_steps_down()
+    public void A_paused_leader_reads_the_replies_from_its_followers_before_it_steps_down()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -72,7 +72,7 @@ public sealed class TimerTests
     }
 
     [Fact]
-    public void A_paused_leader_without_answers_steps_down()
+    public void A_paused_leader_without_replies_steps_down()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -110,7 +110,7 @@ public sealed class TimerTests
     }
 
     [Fact]
-    public void A_leader_with_repeated_pauses_and_no_answers_steps_down()
+    public void A_leader_with_repeated_pauses_and_no_replies_steps_down()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);

@@ -25,7 +25,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void The_follower_with_the_longest_log_gets_the_missing_entries_and_leads()
+    public void The_follower_with_the_longest_log_gets_the_missing_entries_and_takes_over()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -69,7 +69,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void A_transfer_ends_after_an_election_timeout()
+    public void A_transfer_is_abandoned_after_an_election_timeout()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -118,7 +118,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void Silent_followers_and_those_without_a_vote_are_not_chosen()
+    public void Silent_followers_and_those_that_cannot_vote_are_not_chosen()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -127,6 +127,6 @@ public sealed class TransferTests
         node.Turn(HandOver.Instance);
         node.Cluster.Sent<TimeoutNow>().ShouldBeEmpty();
         node.Propose(1);
-        node.Accepted.Count.ShouldBe(1, "nothing was begun");
+        node.Accepted.Count.ShouldBe(1, "no transfer was started");
     }
 }

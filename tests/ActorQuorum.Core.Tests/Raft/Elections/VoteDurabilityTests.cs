@@ -40,13 +40,13 @@ public sealed class VoteDurabilityTests
         Candidates.MakeCandidate(node);
         var done = node.WriteOne();
         node.Hear(node.Peer(2).Votes(1));
-        node.Role.ShouldBe(Role.Candidate, "one vote, and an own vote that is not known to be durable");
+        node.Role.ShouldBe(Role.Candidate, "its own vote is not yet known to be durable");
         node.Turn(done);
         node.Role.ShouldBe(Role.Leader);
     }
 
     [Fact]
-    public void An_acknowledgement_of_earlier_work_does_not_make_the_vote_durable()
+    public void An_acknowledgement_of_an_earlier_write_does_not_make_the_vote_durable()
     {
         var node = CoreCluster.Of(1)[1];
         node.Cluster.PassDeadline(node);
@@ -72,7 +72,7 @@ public sealed class VoteDurabilityTests
     }
 
     [Fact]
-    public void Answers_are_sent_at_once_when_the_term_is_durable()
+    public void Replies_are_sent_immediately_when_the_term_is_durable()
     {
         var node = CoreCluster.Of(3)[1];
         node.Hear(node.Peer(2).Beats(5));
@@ -116,7 +116,7 @@ public sealed class VoteDurabilityTests
         }
 
         node.Role.ShouldBe(Role.Leader);
-        node.Term.ShouldBe(1, "no further term begins while this one is not durable");
+        node.Term.ShouldBe(1, "no new term starts until the current one is durable");
     }
 
     [Fact]

@@ -4,7 +4,10 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
-/// <summary>The first start of a cluster (docs/deviations.md, "Founding a cluster"). No member votes before it knows the data directories of all.</summary>
+/// <summary>
+/// The first start of a cluster (docs/deviations.md, "Founding a cluster"). A member does not vote until it knows the incarnation
+/// of every founder.
+/// </summary>
 [Trait("Row", "RN-5")]
 public sealed class FoundingTests
 {
@@ -20,7 +23,8 @@ public sealed class FoundingTests
         cluster.Run(CoreCluster.Heartbeat * 2);
         cluster.Nodes.ShouldAllBe(n => n.Core.CanVote && n.State.Proven && n.CommitIndex == 1);
         foreach (var node in cluster.Nodes) node.State.Founding.ShouldBe(CoreCluster.View(members));
-        Membership.Decode(cluster[1].Core.Log[1].Payload.Span).Voters.AsSpan().SequenceEqual(CoreCluster.View(members).AsSpan()).ShouldBeTrue();
+        Membership.Decode(cluster[1].Core.Log[1].Payload.Span).Voters.AsSpan()
+            .SequenceEqual(CoreCluster.View(members).AsSpan()).ShouldBeTrue();
     }
 
     [Fact]
@@ -61,7 +65,7 @@ public sealed class FoundingTests
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
         node.Hear(node.Peer(3).Introduces(FoundingPhase.Prepared, [view[0], view[1], new(CoreCluster.Id(3), 2999)]));
-        node.Core.CanVote.ShouldBeFalse("another view");
+        node.Core.CanVote.ShouldBeFalse("member 3 prepared a different view");
         node.Hear(node.Peer(3).Introduces(FoundingPhase.Prepared, view));
         node.Core.CanVote.ShouldBeTrue();
     }
@@ -80,7 +84,7 @@ public sealed class FoundingTests
     }
 
     [Fact]
-    public void Late_messages_of_a_lost_data_directory_are_ignored()
+    public void Late_messages_from_a_lost_data_directory_are_ignored()
     {
         var node = CoreCluster.Fresh(3)[1];
         var view = CoreCluster.View(3).ToArray();

@@ -10,7 +10,7 @@ namespace ActorQuorum.Core.Tests.Raft.Identity;
 public sealed class IdentityTests
 {
     [Fact]
-    public void A_member_with_a_new_disk_can_vote_after_an_entry_that_others_committed()
+    public void A_member_with_a_new_disk_can_vote_once_the_others_commit_its_binding()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -58,7 +58,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_member_without_a_vote_grants_neither_votes_nor_pre_votes()
+    public void An_unproven_member_grants_neither_votes_nor_pre_votes()
     {
         foreach (var isPreVote in new[] { true, false })
         {
@@ -70,7 +70,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_member_without_a_vote_never_starts_an_election()
+    public void An_unproven_member_never_starts_an_election()
     {
         var node = Unproven(3);
         node.Cluster.Pass(TimeSpan.FromSeconds(3), node);
@@ -80,7 +80,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Every_answer_says_whether_the_member_can_vote()
+    public void Every_reply_reports_whether_the_member_can_vote()
     {
         var node = Unproven(3);
         node.Hear(node.Peer(2).Beats(1));
@@ -92,7 +92,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Acknowledgements_of_a_member_without_a_vote_do_not_count()
+    public void Acknowledgements_from_an_unproven_member_do_not_count()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
@@ -103,7 +103,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Acknowledgements_of_an_unknown_data_directory_do_not_count()
+    public void Acknowledgements_from_an_unknown_data_directory_do_not_count()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
@@ -114,7 +114,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Votes_of_an_unknown_data_directory_do_not_count()
+    public void Votes_from_an_unknown_data_directory_do_not_count()
     {
         foreach (var isPreVote in new[] { true, false })
         {
@@ -130,7 +130,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Entries_of_a_lost_data_directory_do_not_count_for_the_new_one()
+    public void Entries_in_a_lost_data_directory_do_not_count_for_the_new_one()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -144,11 +144,11 @@ public sealed class IdentityTests
         follower.ConfirmedRound.ShouldBe(1);
         follower.IsProbing.ShouldBeTrue();
         node.Hear(node.Peer(2).Acknowledges(1, 3));
-        follower.MatchIndex.ShouldBe(0, "a late message of the lost data directory");
+        follower.MatchIndex.ShouldBe(0, "a late message from the lost data directory is ignored");
     }
 
     [Fact]
-    public void Acknowledgements_of_a_lost_data_directory_do_not_count_after_its_replacement()
+    public void Acknowledgements_from_a_lost_data_directory_do_not_count_after_its_replacement()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -175,7 +175,7 @@ public sealed class IdentityTests
         node.Hear(node.Peer(5).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
         node.Hear(node.Peer(2).Introduces(FoundingPhase.Gathering));
-        node.Core.Log.LastIndex.ShouldBe(2, "the older directory");
+        node.Core.Log.LastIndex.ShouldBe(2, "the older directory is not bound again");
         node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
         node.Core.Log.LastIndex.ShouldBe(3);
     }
@@ -199,7 +199,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void An_entry_for_another_data_directory_gives_no_vote()
+    public void A_binding_for_another_data_directory_does_not_let_a_member_vote()
     {
         var node = Unproven(3);
         node.Hear(Binding(node, 1, incarnation: 1000) with { CommitIndex = 1 });
@@ -231,7 +231,11 @@ public sealed class IdentityTests
         var node = cluster.Replace(cluster[1], new(HardState.Initial with { Founding = prepared }, []), 1001);
         node.Hear(node.Peer(2).Appends(1, 0, 0, [], commit: 2) with
         {
-            Entries = [new(1, 1, EntryKind.Configuration, founders.Encode()), new(2, 1, EntryKind.Configuration, founders.Bind(node.Id, 1001).Encode())],
+            Entries =
+            [
+                new(1, 1, EntryKind.Configuration, founders.Encode()),
+                new(2, 1, EntryKind.Configuration, founders.Bind(node.Id, 1001).Encode()),
+            ],
         });
         node.Sync();
         node.Core.CanVote.ShouldBeTrue();
@@ -248,7 +252,8 @@ public sealed class IdentityTests
     {
         var cluster = CoreCluster.Of(5);
         cluster.Elect(1);
-        var late = cluster.Replace(cluster[5], new(HardState.Initial with { Founding = CoreCluster.View(5) }, []), CoreCluster.IncarnationOf(5));
+        var late = cluster.Replace(
+            cluster[5], new(HardState.Initial with { Founding = CoreCluster.View(5) }, []), CoreCluster.IncarnationOf(5));
         late.IsUp = false;
         cluster[2].Wipe();
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -267,7 +272,9 @@ public sealed class IdentityTests
     {
         var node = Unproven(3);
         node.Hear(node.Peer(2).Introduces(FoundingPhase.Proven, [.. CoreCluster.View(3)]));
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Prepared, [.. CoreCluster.View(3)]), node.Peer(3).Introduces(FoundingPhase.Gathering));
+        node.Hear(
+            node.Peer(2).Introduces(FoundingPhase.Prepared, [.. CoreCluster.View(3)]),
+            node.Peer(3).Introduces(FoundingPhase.Gathering));
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
         node.State.Founding.ShouldBeEmpty("it does not take part in the founding");
@@ -291,7 +298,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_leader_that_loses_its_disk_does_not_lead_with_an_empty_log()
+    public void A_leader_that_loses_its_disk_does_not_become_leader_with_an_empty_log()
     {
         var cluster = CoreCluster.Of(3);
         cluster.Elect(1).Propose(1);
@@ -316,7 +323,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_member_loses_its_vote_when_the_uncommitted_entry_about_it_is_truncated()
+    public void A_binding_is_rolled_back_when_its_uncommitted_entry_is_truncated()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -327,7 +334,7 @@ public sealed class IdentityTests
         node.Core.Membership.BindingOf(CoreCluster.Id(3)).ShouldBe(3000ul);
     }
 
-    /// <summary>Member 1 of three, with a new and empty disk.</summary>
+    /// <summary>Returns member 1 after wiping its disk.</summary>
     private static CoreNode Unproven(int members) => CoreCluster.Of(members)[1].Wipe();
 
     private static AppendEntries Binding(CoreNode node, long term, ulong? incarnation = null)

@@ -6,7 +6,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
-/// <summary>A member runs twice, with the replaced data directory and with the new one. Only the new one can vote.</summary>
+/// <summary>A member is running from both its replaced data directory and its new one. Only the new one can vote.</summary>
 [Trait("Row", "RN-5")]
 public sealed class ReplacedMemberTests
 {
@@ -51,7 +51,7 @@ public sealed class ReplacedMemberTests
         var node = NodeThatKnowsOfTheReplacement(1);
         node.Hear((node.Peer(2) with { Incarnation = s_bound + 1 }).AsksVote(2, 2, 1));
         node.Sync();
-        node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue("the entry about it may follow after the end of this log");
+        node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue("its binding entry may lie beyond the end of this log");
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class ReplacedMemberTests
         })[2];
         node.Hear(node.Peer(1).Introduces(FoundingPhase.Proven, [.. CoreCluster.View(3)]));
         node.Core.CanVote.ShouldBeTrue();
-        node.Core.Membership.Voters.Length.ShouldBe(5, "two of three founders could decide alone, although a majority is three of five");
+        node.Core.Membership.Voters.Length.ShouldBe(5, "otherwise two of the three founders could outvote a cluster of five");
     }
 
     private static CoreNode NodeThatKnowsOfTheReplacement(int number) => CoreCluster.From(3, _ => new(

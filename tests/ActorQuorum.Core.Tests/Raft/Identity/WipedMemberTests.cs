@@ -7,8 +7,8 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
 /// <summary>
-/// A member that lost its data directory must not vote or count twice (docs/deviations.md, "Identity"). Here the members change and logs are
-/// compacted. <see cref="IdentityTests"/> has the tests with fixed members.
+/// A member that lost its data directory must not vote or be counted twice (docs/deviations.md, "Identity"). These tests cover
+/// membership changes and log compaction. <see cref="IdentityTests"/> covers a fixed membership.
 /// </summary>
 [Trait("Row", "CO-3")]
 [Trait("Row", "RN-5")]
@@ -47,7 +47,7 @@ public sealed class WipedMemberTests
         node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.LearnerNotReady);
         node.Hear(InSession(lost.Acknowledges(1, 3), 2));
         node.Change(9, Promote(4));
-        node.ChangesRefused.Count.ShouldBe(2, "a late message of the lost data directory");
+        node.ChangesRefused.Count.ShouldBe(2, "a late message from the lost data directory is ignored");
         node.Hear(found.Introduces(FoundingPhase.Gathering));
         Commit(node);
         node.Hear(InSession(found.Acknowledges(1, 4), 2));
@@ -87,7 +87,8 @@ public sealed class WipedMemberTests
         wiped.Sync();
         cluster.Sent<RequestVoteReply>(r => r.From == wiped.Id).ShouldAllBe(r => !r.IsGranted);
         cluster.Drop(m => m is RequestVoteReply);
-        cluster.RunUntil(() => cluster.Nodes.Any(n => n.Role == Role.Leader && n.Core.Membership.BindingOf(wiped.Id) == 3001) && wiped.Core.CanVote);
+        cluster.RunUntil(() =>
+            cluster.Nodes.Any(n => n.Role == Role.Leader && n.Core.Membership.BindingOf(wiped.Id) == 3001) && wiped.Core.CanVote);
         VotersOf(wiped).ShouldBe([1, 2, 3, 4]);
     }
 
@@ -110,7 +111,7 @@ public sealed class WipedMemberTests
         var wiped = cluster[3].Wipe();
         cluster.Isolate(cluster[1]);
         cluster.Run(TimeSpan.FromSeconds(2));
-        wiped.Core.CanVote.ShouldBeFalse("nobody binds it");
+        wiped.Core.CanVote.ShouldBeFalse("there is no leader to bind its new incarnation");
         wiped.Core.IsReplaced.ShouldBeTrue("it knows the founders");
         cluster.Nodes.ShouldAllBe(n => n.Role != Role.Leader || n.Id == CoreCluster.Id(1));
         cluster.Rejoin(cluster[1]);
@@ -135,7 +136,7 @@ public sealed class WipedMemberTests
     /// A snapshot contains the entry that accepted the member. After a restart, the member cannot know its earlier vote in this term.
     /// </summary>
     [Fact]
-    public void A_member_that_restarts_after_such_a_snapshot_votes_only_for_the_leader_of_the_term()
+    public void A_member_that_restarts_from_a_snapshot_with_its_binding_votes_only_for_the_leader_of_the_term()
     {
         var bound = new Membership(CoreCluster.View(3)).Bind(CoreCluster.Id(3), 3001);
         var cluster = CoreCluster.Of(3);
@@ -184,8 +185,8 @@ public sealed class WipedMemberTests
         cluster.Settle();
         leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(0ul);
 
-        // The data directory that was lost first is found again. Its votes are older than those of the next directory. The node is treated
-        // like any other new member, and votes of the later directory do not count where the log has the older one.
+        // The original data directory (4000) turns up again, and the node is treated like any other new member. Once the log binds
+        // that directory, votes from its replacement (4001) no longer count.
         var found = cluster.Replace(cluster[4], older, 4000);
         cluster.Run(TimeSpan.FromSeconds(2));
         leader.Core.Membership.BindingOf(found.Id).ShouldBe(4000ul);
@@ -197,8 +198,9 @@ public sealed class WipedMemberTests
         var candidate = cluster[2];
         cluster.PassDeadline(candidate);
         candidate.Hear(
-            candidate.Peer(3).Votes(candidate.Term, isPreVote: true), (candidate.Peer(4) with { Incarnation = 4001 }).Votes(candidate.Term, isPreVote: true));
-        candidate.Role.ShouldBe(Role.PreCandidate, "two of four");
+            candidate.Peer(3).Votes(candidate.Term, isPreVote: true),
+            (candidate.Peer(4) with { Incarnation = 4001 }).Votes(candidate.Term, isPreVote: true));
+        candidate.Role.ShouldBe(Role.PreCandidate, "only two of four votes count");
     }
 
     [Fact]
@@ -216,7 +218,7 @@ public sealed class WipedMemberTests
 
     /// <summary>etcd's API adds a member without a name. The member sends its name later.</summary>
     [Fact]
-    public void A_removed_member_that_returns_without_a_name_sends_it()
+    public void A_removed_member_that_is_added_again_without_a_name_reports_its_name()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -230,7 +232,7 @@ public sealed class WipedMemberTests
     }
 
     /// <summary>
-    /// The configuration file names only this node, so it founds a cluster at once. But its first cluster has more members now.
+    /// The configuration file lists only this node, so it immediately founds a new cluster, although its original cluster has grown.
     /// </summary>
     [Fact]
     public void The_only_founder_of_a_cluster_cannot_vote_with_a_new_disk()
@@ -250,7 +252,7 @@ public sealed class WipedMemberTests
         cluster.Pass(CoreCluster.Heartbeat * 2, leader);
         cluster.Settle();
         wiped.Core.IsFoundedElsewhere.ShouldBeTrue();
-        wiped.Core.Log.LastIndex.ShouldBe(0, "it accepts no entries of the other cluster");
+        wiped.Core.Log.LastIndex.ShouldBe(0, "it accepts no entries from the other cluster");
         leader.Core.Log.LastIndex.ShouldBe(before);
         leader.Core.Membership.BindingOf(wiped.Id).ShouldBe(1000ul);
         cluster.Nodes.Single(n => n.Id.Value > 1 && n != leader).IsUp = false;
@@ -295,7 +297,7 @@ public sealed class WipedMemberTests
     }
 
     [Fact]
-    public void Answers_of_another_session_are_void()
+    public void Replies_from_another_session_are_ignored()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -313,14 +315,14 @@ public sealed class WipedMemberTests
         var again = node.Core.Followers.Single(f => f.Id == member.Id);
         again.Session.ShouldBe(5);
         node.Hear(InSession(member.Acknowledges(1, 3), 2), InSession(member.Confirms(1, 1), 2));
-        again.MatchIndex.ShouldBe(0, "sent before it was removed");
+        again.MatchIndex.ShouldBe(0, "the reply was sent before the member was removed");
         again.Incarnation.ShouldBe(0ul);
         node.Hear(InSession(member.Confirms(1, 1), 5));
         again.Incarnation.ShouldBe(4000ul);
     }
 
     [Fact]
-    public void Every_answer_of_a_follower_has_the_session()
+    public void Every_reply_from_a_follower_carries_the_session()
     {
         var node = CoreCluster.Of(3)[1];
         node.Hear(node.Peer(2).Beats(1) with { Session = 7 });
@@ -336,7 +338,7 @@ public sealed class WipedMemberTests
 
     private static HeartbeatReply InSession(HeartbeatReply reply, long session) => reply with { Session = session };
 
-    /// <summary>All entries of the leader are durable on members 1, 2 and 3.</summary>
+    /// <summary>Makes all of the leader's entries durable on members 1, 2 and 3.</summary>
     private static void Commit(CoreNode node)
     {
         node.Sync();

@@ -7,7 +7,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 namespace ActorQuorum.Core.Tests.Raft.Members;
 
 /// <summary>
-/// A solo member founds a new cluster of one with all entries of its log. Members that are added later get the same founding.
+/// A solo member founds a new cluster of one and keeps its whole log. Members that are added later get the same founder list.
 /// </summary>
 [Trait("Row", "CO-4")]
 public sealed class ClusterOfOneTests
@@ -26,9 +26,12 @@ public sealed class ClusterOfOneTests
     }
 
     [Fact]
-    public void The_new_term_is_higher_than_the_last_entry()
+    public void The_new_term_is_higher_than_the_term_of_the_last_entry()
     {
-        var held = new DurableState(HardState.Initial, []) { Base = new(41, 3, IsReset: false), Snapshot = new(41, 3, Membership.Empty, []) };
+        var held = new DurableState(HardState.Initial, [])
+        {
+            Base = new(41, 3, IsReset: false), Snapshot = new(41, 3, Membership.Empty, []),
+        };
         var alone = ClusterOfOne.Of(held, new(CoreCluster.Id(1), 1001), MemberContact.Unknown);
         (alone.State.Term, alone.LastIndex, alone.LastTerm).ShouldBe((4, 42, 4));
     }
@@ -52,7 +55,7 @@ public sealed class ClusterOfOneTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Members_that_are_added_later_get_the_same_founding(bool bySnapshot)
+    public void Members_that_are_added_later_get_the_same_founder_list(bool bySnapshot)
     {
         var cluster = CoreCluster.Of(3, options => options with { TrailingEntries = 0 });
         var leader = cluster.Elect(1);
@@ -76,7 +79,7 @@ public sealed class ClusterOfOneTests
     }
 
     [Fact]
-    public void Its_snapshots_contain_the_founding()
+    public void The_snapshots_of_a_solo_node_contain_the_new_founder_list()
     {
         var cluster = CoreCluster.Of(3, options => options with { TrailingEntries = 2 });
         var leader = cluster.Elect(1);
@@ -104,7 +107,7 @@ public sealed class ClusterOfOneTests
         again.State.Founding.ShouldBe([new(alone.Id, 1002)]);
     }
 
-    /// <summary>A node of three. Only its log has the last entry, which follows after a joint configuration.</summary>
+    /// <summary>Member 1 of three, whose log ends with a joint configuration followed by one more entry.</summary>
     private static CoreNode WithTail(HardState state) => CoreCluster.From(3, _ => new(state,
     [
         EntryOf(1, 1, new(CoreCluster.View(3))), Logs.EntryOf(2, 2), EntryOf(3, 2, Joint([1, 2, 3], [1, 2, 3, 4, 5])), Logs.EntryOf(4, 3),

@@ -5,12 +5,12 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Raft.Members;
 
-/// <summary>Raft §6, dissertation §4.2.2 and §4.2.3: a leader that removes itself, and removed servers that do not disturb.</summary>
+/// <summary>Raft §6, dissertation §4.2.2 and §4.2.3: a leader can remove itself, and removed members cause no disruption.</summary>
 [Trait("Row", "CO-3")]
 public sealed class DetachTests
 {
     [Fact]
-    public void A_leader_that_should_be_detached_first_transfers_its_leadership()
+    public void A_leader_that_is_being_detached_first_transfers_its_leadership()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -36,7 +36,7 @@ public sealed class DetachTests
         node.Hear(node.Peer(2).Acknowledges(1, 2), node.Peer(3).Acknowledges(1, 2));
         VotersOf(node).ShouldBe([2, 3]);
         node.Sync();
-        node.Role.ShouldBe(Role.Leader, "it leads a configuration without itself");
+        node.Role.ShouldBe(Role.Leader, "it remains the leader of a configuration that excludes it");
         node.Hear(node.Peer(2).Acknowledges(1, 3));
         node.CommitIndex.ShouldBe(2, "its own log does not count");
         node.Role.ShouldBe(Role.Leader);
@@ -65,7 +65,7 @@ public sealed class DetachTests
     }
 
     /// <summary>
-    /// Dissertation §4.2.2: this member may have an entry that the others lack, and without its vote they may elect no leader.
+    /// Dissertation §4.2.2: this member may have an entry that the others lack, and without its vote they may be unable to elect a leader.
     /// </summary>
     [Fact]
     public void A_member_outside_an_uncommitted_configuration_can_start_an_election_without_its_own_vote()
@@ -85,7 +85,7 @@ public sealed class DetachTests
     }
 
     [Fact]
-    public void A_detached_member_learns_it_and_stays_quiet()
+    public void A_detached_member_learns_of_its_removal_and_stays_quiet()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -101,7 +101,7 @@ public sealed class DetachTests
     }
 
     [Fact]
-    public void A_detached_member_that_does_not_know_it_causes_no_election()
+    public void A_detached_member_that_is_unaware_of_its_removal_causes_no_election()
     {
         var cluster = CoreCluster.Of(4);
         var leader = cluster.Elect(1);
@@ -135,7 +135,7 @@ public sealed class DetachTests
     }
 
     [Fact]
-    public void A_late_answer_of_a_detached_member_does_not_depose_the_leader()
+    public void A_late_reply_from_a_detached_member_does_not_depose_the_leader()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -159,7 +159,7 @@ public sealed class DetachTests
         leader.Term.ShouldBe(9);
     }
 
-    /// <summary>Its successor answers, but never becomes the leader.</summary>
+    /// <summary>The chosen successor replies to heartbeats but never takes over, so the handover times out.</summary>
     private static CoreNode LeaderThatRemovesItself()
     {
         var node = CoreCluster.Of(3)[1];

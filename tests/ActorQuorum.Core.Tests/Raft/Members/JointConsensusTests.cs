@@ -25,7 +25,8 @@ public sealed class JointConsensusTests
         leader.Term.ShouldBe(1);
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster.Nodes.ShouldAllBe(n => VotersOf(n).SequenceEqual(new[] { 1, 2, 3, 4, 5 }) && n.Core.CanVote);
-        leader.LogEntries.Count(e => e.Kind == EntryKind.Configuration && Membership.Decode(e.Payload.Span).IsJoint).ShouldBe(1, "both at once");
+        leader.LogEntries.Count(e => e.Kind == EntryKind.Configuration && Membership.Decode(e.Payload.Span).IsJoint)
+            .ShouldBe(1, "both members are promoted in one change");
     }
 
     [Fact]
@@ -50,13 +51,13 @@ public sealed class JointConsensusTests
         Candidates.MakeSettledLeader(node);
         Heartbeats(node, 2, 3);
         node.Change(7, Detach(3));
-        node.Core.Membership.IsJoint.ShouldBeTrue("in force as soon as it is appended");
+        node.Core.Membership.IsJoint.ShouldBeTrue("a configuration takes effect as soon as it is appended");
         OutgoingOf(node).ShouldBe([1, 2, 3]);
         VotersOf(node).ShouldBe([1, 2]);
         node.Sync();
         node.Hear(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
-        node.Core.Membership.IsJoint.ShouldBeFalse("C_new follows at once");
+        node.Core.Membership.IsJoint.ShouldBeFalse("C_new follows immediately");
         node.ChangesDone.ShouldBeEmpty();
         node.Sync();
         node.Hear(node.Peer(2).Acknowledges(1, 3));
@@ -67,7 +68,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4, 5 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 4 }, true)]
-    public void While_joint_an_entry_is_committed_by_both_majorities(int[] holders, bool isCommitted)
+    public void In_the_joint_phase_an_entry_is_committed_by_both_majorities(int[] holders, bool isCommitted)
     {
         var node = LeaderOf(Joint([1, 2, 3], [1, 4, 5]));
         node.Sync();
@@ -79,7 +80,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4, 5 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 3, 5 }, true)]
-    public void While_joint_a_candidate_needs_both_majorities(int[] voters, bool isElected)
+    public void In_the_joint_phase_a_candidate_needs_both_majorities(int[] voters, bool isElected)
     {
         foreach (var isPreVote in new[] { true, false })
         {
@@ -93,7 +94,7 @@ public sealed class JointConsensusTests
     [Theory]
     [InlineData(4, 5)]
     [InlineData(2, 3)]
-    public void While_joint_a_candidate_without_one_of_the_majorities_loses(int one, int other)
+    public void In_the_joint_phase_a_candidate_without_one_of_the_majorities_loses(int one, int other)
     {
         var node = Holding(Joint([1, 2, 3], [1, 4, 5]), 1);
         MakeCandidate(node, isPreVote: false);
@@ -107,7 +108,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 5 }, true)]
-    public void While_joint_a_read_is_confirmed_by_both_majorities(int[] voters, bool isConfirmed)
+    public void In_the_joint_phase_a_read_is_confirmed_by_both_majorities(int[] voters, bool isConfirmed)
     {
         var node = SettledJointLeader();
         node.Read(9);
@@ -119,7 +120,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 5 }, true)]
-    public void While_joint_a_leader_stays_only_while_both_majorities_answer(int[] heard, bool stays)
+    public void In_the_joint_phase_a_leader_steps_down_unless_both_majorities_respond(int[] heard, bool stays)
     {
         var node = SettledJointLeader();
         for (var beat = 0; beat < 20; beat++)
@@ -136,7 +137,7 @@ public sealed class JointConsensusTests
     public void A_leader_elected_in_the_joint_phase_completes_the_change()
     {
         var node = LeaderOf(Joint([1, 2, 3], [1, 4, 5]));
-        node.Core.Log.LastIndex.ShouldBe(2, "the no-op alone");
+        node.Core.Log.LastIndex.ShouldBe(2, "only the no-op has been appended");
         node.Core.Membership.IsJoint.ShouldBeTrue();
         node.Sync();
         node.Hear(node.Peer(2).Acknowledges(2, 2), node.Peer(4).Acknowledges(2, 2));
@@ -204,7 +205,7 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
-    public void Voters_are_not_removed_if_no_majority_of_the_others_answers()
+    public void Voters_are_not_removed_unless_a_majority_of_the_remaining_voters_responds()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -240,7 +241,7 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
-    public void A_leader_that_was_paused_asks_for_patience_until_it_has_heard_the_others()
+    public void A_leader_that_was_paused_defers_a_removal_until_it_has_heard_from_the_others()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -274,20 +275,20 @@ public sealed class JointConsensusTests
     {
         { "add a voter", "AlreadyMember" },
         { "add a learner", "AlreadyMember" },
-        { "add one twice", "AlreadyMember" },
+        { "add a member twice", "AlreadyMember" },
         { "add an address twice", "AlreadyMember" },
-        { "add nobody", "NoSuchMember" },
+        { "add no members", "NoSuchMember" },
         { "add too many", "TooMany" },
         { "add a long name", "Malformed" },
         { "add number zero", "Malformed" },
-        { "remove a stranger", "NoSuchMember" },
-        { "remove nobody", "NoSuchMember" },
+        { "remove a non-member", "NoSuchMember" },
+        { "remove no members", "NoSuchMember" },
         { "remove all voters", "LastVoter" },
-        { "promote a stranger", "NoSuchMember" },
+        { "promote a non-member", "NoSuchMember" },
         { "promote a voter", "NotLearner" },
-        { "promote one that is behind", "LearnerNotReady" },
-        { "update a stranger", "NoSuchMember" },
-        { "update to an address that is another's", "AlreadyMember" },
+        { "promote a lagging learner", "LearnerNotReady" },
+        { "update a non-member", "NoSuchMember" },
+        { "update to another member's address", "AlreadyMember" },
     };
 
     [Fact]
@@ -307,19 +308,19 @@ public sealed class JointConsensusTests
     {
         "add a voter" => Attach(5, 2),
         "add a learner" => Learn(4),
-        "add one twice" => Attach(5, 5),
+        "add a member twice" => Attach(5, 5),
         "add an address twice" => new AddLearners([new(CoreCluster.Id(5), CoreCluster.NewcomerOf(4).Contact)]),
-        "add nobody" => Attach(),
+        "add no members" => Attach(),
         "add too many" => Learn([.. Enumerable.Range(10, Membership.MaxMembers)]),
         "add a long name" => new AddLearners([new(CoreCluster.Id(5), new(new string('n', 256), "", ""))]),
         "add number zero" => Learn(0),
-        "remove a stranger" => Detach(3, 5),
-        "remove nobody" => Detach(),
+        "remove a non-member" => Detach(3, 5),
+        "remove no members" => Detach(),
         "remove all voters" => Detach(1, 2, 3),
-        "promote a stranger" => Promote(5),
+        "promote a non-member" => Promote(5),
         "promote a voter" => Promote(2),
-        "promote one that is behind" => Promote(4),
-        "update a stranger" => new UpdateContact(CoreCluster.Id(5), new("x", "", "")),
+        "promote a lagging learner" => Promote(4),
+        "update a non-member" => new UpdateContact(CoreCluster.Id(5), new("x", "", "")),
         _ => new UpdateContact(CoreCluster.Id(2), CoreCluster.NewcomerOf(4).Contact),
     };
 
@@ -354,7 +355,8 @@ public sealed class JointConsensusTests
     /// <summary>A leader of five voters that is removing two of them. The new configuration has members 1, 4 and 5.</summary>
     private static CoreNode SettledJointLeader()
     {
-        var cluster = CoreCluster.From(5, n => new(new(1, MemberId.None, true, CoreCluster.View(5)), [EntryOf(1, 1, new(CoreCluster.View(5)))]));
+        var cluster = CoreCluster.From(
+            5, n => new(new(1, MemberId.None, true, CoreCluster.View(5)), [EntryOf(1, 1, new(CoreCluster.View(5)))]));
         var node = cluster[1];
         cluster.PassDeadline(node);
         foreach (var number in new[] { 2, 3 }) node.Hear(node.Peer(number).Votes(1, isPreVote: true));
@@ -374,7 +376,7 @@ public sealed class JointConsensusTests
         foreach (var number in numbers) node.Hear(node.Peer(number).Confirms(node.Term, 0));
     }
 
-    /// <summary>All entries of the leader are durable on its own disk and on one peer.</summary>
+    /// <summary>Makes all of the leader's entries durable on its own disk and on one peer.</summary>
     private static void Committed(CoreNode node, int peer)
     {
         node.Sync();

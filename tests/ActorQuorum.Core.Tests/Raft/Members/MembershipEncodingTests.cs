@@ -17,7 +17,7 @@ public sealed class MembershipEncodingTests
     ]);
 
     [Fact]
-    public void A_configuration_can_be_read_back()
+    public void A_configuration_round_trips()
     {
         foreach (var membership in new[] { Rich, new Membership(CoreCluster.View(3)), Joint([1, 2], [2, 3]) })
             Membership.Decode(membership.Encode()).Members.ShouldBe(membership.Members);
@@ -31,7 +31,7 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
-    public void A_change_can_be_read_back()
+    public void A_change_round_trips()
     {
         MembershipChange[] changes =
         [
@@ -51,9 +51,10 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
-    public void A_mark_can_be_read_back()
+    public void Snapshot_metadata_round_trips()
     {
-        foreach (var mark in new[] { SnapshotMetadata.None, new(9, 4, Rich, CoreCluster.View(3)), new SnapshotMetadata(9, 4, Membership.Empty, []) })
+        SnapshotMetadata[] samples = [SnapshotMetadata.None, new(9, 4, Rich, CoreCluster.View(3)), new(9, 4, Membership.Empty, [])];
+        foreach (var mark in samples)
         {
             SnapshotMetadata.TryDecode(mark.Encode(), out var read).ShouldBeTrue();
             (read.Index, read.Term).ShouldBe((mark.Index, mark.Term));
@@ -63,7 +64,7 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
-    public void A_mark_is_updated_by_each_applied_entry()
+    public void Snapshot_metadata_is_updated_by_each_applied_entry()
     {
         var founders = EntryOf(1, 1, new(CoreCluster.View(3)));
         var grown = EntryOf(3, 2, Rich);
@@ -75,23 +76,32 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
-    public void Truncated_bytes_are_refused()
+    public void Truncated_bytes_are_rejected()
     {
-        var (configuration, change, mark) = (Rich.Encode(), Attach(4, 5).Encode(), new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode());
-        for (var length = 0; length < configuration.Length; length++) MembershipEncoding.TryDecode(configuration.AsSpan(0, length), out _).ShouldBeFalse();
-        for (var length = 0; length < change.Length; length++) MembershipChange.TryDecode(change.AsSpan(0, length), out _).ShouldBeFalse();
-        for (var length = 1; length < 16; length++) SnapshotMetadata.TryDecode(mark.AsSpan(0, mark.Length - length), out _).ShouldBeFalse();
-        MembershipEncoding.TryDecode([.. configuration, 0], out _).ShouldBeFalse("more than was written");
+        var configuration = Rich.Encode();
+        var change = Attach(4, 5).Encode();
+        var mark = new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode();
+        for (var length = 0; length < configuration.Length; length++)
+            MembershipEncoding.TryDecode(configuration.AsSpan(0, length), out _).ShouldBeFalse();
+        for (var length = 0; length < change.Length; length++)
+            MembershipChange.TryDecode(change.AsSpan(0, length), out _).ShouldBeFalse();
+        for (var length = 1; length < 16; length++)
+            SnapshotMetadata.TryDecode(mark.AsSpan(0, mark.Length - length), out _).ShouldBeFalse();
+        MembershipEncoding.TryDecode([.. configuration, 0], out _).ShouldBeFalse("there is a trailing byte");
         MembershipChange.TryDecode([.. change, 0], out _).ShouldBeFalse();
     }
 
     [Fact]
-    public void Any_flipped_byte_is_read_or_refused_but_never_throws()
+    public void Decoding_corrupted_bytes_never_throws()
     {
         var random = new SplitMix64(11);
         for (var round = 0; round < 20_000; round++)
         {
-            byte[][] all = [Rich.Encode(), new Membership(CoreCluster.View(2)).Encode(), Attach(4, 5).Encode(), new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode()];
+            byte[][] all =
+            [
+                Rich.Encode(), new Membership(CoreCluster.View(2)).Encode(), Attach(4, 5).Encode(),
+                new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode(),
+            ];
             foreach (var bytes in all)
             {
                 for (var flips = random.Below(4); flips >= 0; flips--) bytes[random.Below(bytes.Length)] = (byte)random.Next();
@@ -103,19 +113,20 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
-    public void Unsorted_repeated_or_missing_voters_are_refused()
+    public void Unsorted_repeated_or_missing_voters_are_rejected()
     {
-        var (one, two) = (new ClusterMember(CoreCluster.Id(1), 1) { IsVoter = true }, new ClusterMember(CoreCluster.Id(2), 2) { Session = 5 });
+        var one = new ClusterMember(CoreCluster.Id(1), 1) { IsVoter = true };
+        var two = new ClusterMember(CoreCluster.Id(2), 2) { Session = 5 };
         IsRead(one, two).ShouldBeTrue();
         IsRead(two, one).ShouldBeFalse();
         IsRead(one, one with { Session = 5 }).ShouldBeFalse();
-        IsRead(two).ShouldBeFalse("nobody votes");
+        IsRead(two).ShouldBeFalse("there is no voter");
         IsRead(two with { Id = MemberId.None, IsVoter = true }).ShouldBeFalse();
         MembershipEncoding.TryDecode(new byte[16], out _).ShouldBeFalse();
     }
 
     [Fact]
-    public void Too_many_members_are_refused()
+    public void Too_many_members_are_rejected()
     {
         var members = Enumerable.Range(1, Membership.MaxMembers + 1).Select(n => new Voter(CoreCluster.Id(n), 1)).ToList();
         MembershipEncoding.TryDecode(new Membership([.. members]).Encode(), out _).ShouldBeFalse();
@@ -123,5 +134,6 @@ public sealed class MembershipEncodingTests
         MembershipChange.TryDecode(Promote([.. Enumerable.Range(1, Membership.MaxMembers + 1)]).Encode(), out _).ShouldBeFalse();
     }
 
-    private static bool IsRead(params ClusterMember[] members) => MembershipEncoding.TryDecode(new Membership([.. members]).Encode(), out _);
+    private static bool IsRead(params ClusterMember[] members) =>
+        MembershipEncoding.TryDecode(new Membership([.. members]).Encode(), out _);
 }

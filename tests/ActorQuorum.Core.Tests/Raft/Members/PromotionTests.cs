@@ -24,7 +24,7 @@ public sealed class PromotionTests
         VotersOf(leader).ShouldBe([1, 2, 3]);
         cluster.Join();
         cluster.RunUntil(() => VotersOf(leader).Length == 4 && !leader.Core.Membership.IsJoint);
-        leader.ChangesDone.Count.ShouldBe(1, "answered once");
+        leader.ChangesDone.Count.ShouldBe(1, "the request is answered only once");
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class PromotionTests
         leader.Change(7, Learn(4));
         cluster.Settle();
         leader.Change(8, Promote(4));
-        leader.ChangesRefused[^1].Text.ShouldContain("never heard");
+        leader.ChangesRefused[^1].Text.ShouldContain("never responded");
         var learner = cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster.Isolate(learner);
@@ -109,14 +109,14 @@ public sealed class PromotionTests
         var (timeout, start) = (CoreCluster.Timeout, TimeSpan.FromSeconds(1));
         var follower = new Progress(CoreCluster.Id(4), 1, 1, start);
         follower.Matched(1, lastIndex: 100, start);
-        follower.HasCaughtUp(100, start, timeout).ShouldBeFalse("a first round has begun");
+        follower.HasCaughtUp(100, start, timeout).ShouldBeFalse("the first round has only just begun");
         follower.Matched(99, lastIndex: 150, start + timeout);
         follower.HasCaughtUp(150, start + timeout, timeout).ShouldBeFalse();
         follower.Matched(100, lastIndex: 150, start + timeout);
         follower.HasCaughtUp(150, start + timeout, timeout).ShouldBeFalse("the round took a whole timeout");
         follower.Matched(150, lastIndex: 180, start + (timeout * 1.5));
         follower.HasCaughtUp(180, start + (timeout * 1.5), timeout).ShouldBeTrue();
-        follower.HasCaughtUp(180, start + (timeout * 2.5), timeout).ShouldBeFalse("the next one takes too long");
+        follower.HasCaughtUp(180, start + (timeout * 2.5), timeout).ShouldBeFalse("the next round takes too long");
         follower.Matched(180, lastIndex: 180, start + (timeout * 9));
         follower.HasCaughtUp(180, start + (timeout * 9), timeout).ShouldBeTrue("it has all entries");
     }
@@ -133,7 +133,7 @@ public sealed class PromotionTests
         cluster.RunUntil(() => VotersOf(leader).Length == 4 && !leader.Core.Membership.IsJoint);
         leader.Core.Membership.Find(CoreCluster.Id(9))!.IsPending.ShouldBeTrue();
         cluster.Run(AttachTimeout);
-        leader.Core.Membership.Find(CoreCluster.Id(9))!.IsPending.ShouldBeFalse("its time is over");
+        leader.Core.Membership.Find(CoreCluster.Id(9))!.IsPending.ShouldBeFalse("its promotion has timed out");
         LearnersOf(leader).ShouldBe([9]);
         leader.Change(9, Detach(9));
         cluster.Settle();
@@ -156,7 +156,7 @@ public sealed class PromotionTests
     }
 
     [Fact]
-    public void The_next_leader_continues_to_wait_and_also_gives_up()
+    public void The_next_leader_restarts_the_promotion_timeout()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -217,7 +217,7 @@ public sealed class PromotionTests
     }
 
     [Fact]
-    public void The_first_configuration_contains_the_addresses_of_the_configuration_files()
+    public void The_first_configuration_contains_the_addresses_from_the_configuration_files()
     {
         var contacts = Enumerable.Range(1, 3).Select(CoreCluster.NewcomerOf).ToList();
         var cluster = CoreCluster.Fresh(3, o => o with { Contacts = [.. contacts] });

@@ -14,7 +14,7 @@ public sealed class CatchUpTests
     private const int EntryBytes = Entry.OverheadBytes + PayloadBytes;
     private const int PieceEntries = 4;
 
-    /// <summary>40 kB per second: four entries at once after a pause.</summary>
+    /// <summary>40 kB per second, which allows a burst of four entries after a pause.</summary>
     private const int RateBytes = 40 * EntryBytes;
 
     private readonly CoreCluster _cluster = CoreCluster.Of(3, Bounded);
@@ -32,7 +32,8 @@ public sealed class CatchUpTests
         foreach (var (at, append) in _sentToLast)
         {
             append.Entries.Length.ShouldBeLessThanOrEqualTo(PieceEntries);
-            SentSince(at, TimeSpan.FromSeconds(1)).ShouldBeLessThanOrEqualTo(RateBytes + (RateBytes / 10) + (PieceEntries * EntryBytes), $"from {at} on");
+            SentSince(at, TimeSpan.FromSeconds(1)).ShouldBeLessThanOrEqualTo(
+                RateBytes + (RateBytes / 10) + (PieceEntries * EntryBytes), $"in the second starting at {at}");
         }
 
         leader.Role.ShouldBe(Role.Leader);
@@ -48,12 +49,12 @@ public sealed class CatchUpTests
         {
             Propose(leader, 10);
             _cluster.Settle();
-            leader.CommitIndex.ShouldBe(leader.Core.Log.LastIndex, "in the same turn, by the second member");
+            leader.CommitIndex.ShouldBe(leader.Core.Log.LastIndex, "member 2 acknowledges new writes without delay");
         }
     }
 
     [Fact]
-    public void A_member_that_is_needed_for_the_quorum_gets_everything_at_once()
+    public void A_member_that_is_needed_for_the_quorum_is_not_rate_limited()
     {
         var leader = WithBacklog(400);
         _cluster.Isolate(_cluster[2]);
@@ -63,7 +64,7 @@ public sealed class CatchUpTests
     }
 
     [Fact]
-    public void Two_members_that_are_both_behind_both_get_everything_at_once()
+    public void Two_lagging_members_are_not_rate_limited_if_the_quorum_needs_one_of_them()
     {
         var cluster = CoreCluster.Of(5, Bounded);
         var leader = cluster.Elect(1);
@@ -128,7 +129,8 @@ public sealed class CatchUpTests
         leader.Turn(new Unreachable(_cluster[3].Id));
         _cluster.WatchSent = (_, message) =>
         {
-            if (message is AppendEntries { Entries.IsEmpty: false } append && append.To == _cluster[3].Id) _sentToLast.Add((_cluster.Now, append));
+            if (message is AppendEntries { Entries.IsEmpty: false } append && append.To == _cluster[3].Id)
+                _sentToLast.Add((_cluster.Now, append));
         };
         _cluster.Rejoin(_cluster[3]);
         return leader;
@@ -142,5 +144,6 @@ public sealed class CatchUpTests
     private bool HasAll(int number) => _cluster[number].DurableIndex == _cluster[1].Core.Log.LastIndex;
 
     private long SentSince(TimeSpan from, TimeSpan span) =>
-        _sentToLast.Where(sent => sent.At >= from && sent.At < from + span).Sum(sent => sent.Append.Entries.Sum(entry => (long)entry.SizeBytes));
+        _sentToLast.Where(sent => sent.At >= from && sent.At < from + span)
+            .Sum(sent => sent.Append.Entries.Sum(entry => (long)entry.SizeBytes));
 }

@@ -18,7 +18,7 @@ public sealed class CommitmentTests
         node.Hear(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1);
         node.Hear(node.Peer(2).Acknowledges(1, 2));
-        node.CommitIndex.ShouldBe(1, "two answers of one follower count once");
+        node.CommitIndex.ShouldBe(1, "two replies from one follower count once");
         node.Hear(node.Peer(3).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
     }
@@ -40,7 +40,7 @@ public sealed class CommitmentTests
     [Trait("Row", "CO-1")]
     public void Entries_of_earlier_terms_are_not_committed_by_a_majority_alone_figure_8()
     {
-        // (c): S1 leads term 4, and a majority of five has its entry of term 2. Only S1 has the entry of term 4.
+        // (c): S1 is the leader in term 4, and three of five nodes have its entry from term 2. Only S1 has the entry of term 4.
         var cluster = CoreCluster.Of(5, n => n is 1 or 2 or 3 ? [1, 2] : n == 5 ? [1, 3] : [1], _ => 3);
         var s1 = cluster[1];
         Candidates.MakeLeader(s1);
@@ -59,7 +59,7 @@ public sealed class CommitmentTests
 
     [Fact]
     [Trait("Row", "CO-1")]
-    public void Entries_of_earlier_terms_are_committed_with_an_entry_of_the_leader_figure_8e()
+    public void Entries_of_earlier_terms_are_committed_with_an_entry_of_the_current_term_figure_8e()
     {
         var s1 = CoreCluster.Of(5, n => n is 1 or 2 or 3 ? [1, 2] : [1], _ => 3)[1];
         Candidates.MakeLeader(s1);
@@ -71,10 +71,10 @@ public sealed class CommitmentTests
 
     [Fact]
     [Trait("Row", "CO-1")]
-    public void A_new_leader_appends_an_entry_of_its_own_at_once()
+    public void A_new_leader_appends_an_entry_of_its_own_immediately()
     {
         var cluster = CoreCluster.Of(3);
-        cluster.Elect(1).Core.Log[1].Kind.ShouldBe(EntryKind.Configuration, "the first entry has the data directories of all members");
+        cluster.Elect(1).Core.Log[1].Kind.ShouldBe(EntryKind.Configuration, "the first entry binds the incarnations of all members");
         cluster[1].IsUp = false;
         var second = cluster.Elect(2);
         second.Core.Log[2].ShouldBe(new Entry(2, second.Term, EntryKind.Noop, ReadOnlyMemory<byte>.Empty));
@@ -92,7 +92,7 @@ public sealed class CommitmentTests
 
     [Fact]
     [Trait("Row", "RP-9")]
-    public void A_heartbeat_does_not_commit_different_entries()
+    public void A_heartbeat_does_not_commit_entries_that_may_differ_from_the_leaders()
     {
         var node = CoreCluster.Of(3, _ => [1, 2, 2], _ => 3)[1];
         node.Hear(node.Peer(2).Beats(3, commit: 3));
@@ -105,10 +105,10 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void An_acknowledgement_of_an_earlier_term_does_not_count()
+    public void An_acknowledgement_from_an_earlier_term_does_not_count()
     {
         // These entries may have been truncated since. The simulator does not reach this case: a leader would have to lose the end of its
-        // log and its leadership, and win an election again, all before one answer arrives.
+        // log and its leadership, and win an election again, all before the reply arrives.
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 3)[1];
         Candidates.MakeLeader(node);
         node.Sync();

@@ -33,7 +33,7 @@ public sealed class DurabilityTests
     }
 
     [Fact]
-    public void Durable_entries_are_acknowledged_at_once()
+    public void Durable_entries_are_acknowledged_immediately()
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
         node.Hear(node.Peer(2).Appends(1, 1, 1, [1]));
@@ -42,7 +42,7 @@ public sealed class DurabilityTests
     }
 
     [Fact]
-    public void A_refusal_is_sent_at_once()
+    public void A_refusal_is_sent_immediately()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
         node.Hear(node.Peer(2).Appends(1, 9, 1, []));
@@ -57,13 +57,13 @@ public sealed class DurabilityTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1);
         node.Hear(node.Peer(2).Acknowledges(1, 2));
-        node.CommitIndex.ShouldBe(1, "one follower, and the leader's disk is still writing");
+        node.CommitIndex.ShouldBe(1, "only one follower has the entry, and the leader is still writing");
         node.Sync();
         node.CommitIndex.ShouldBe(2);
     }
 
     [Fact]
-    public void Followers_can_commit_an_entry_before_the_leader_but_it_is_applied_later()
+    public void An_entry_can_be_committed_but_not_applied_before_it_is_durable_on_the_leader()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
@@ -91,7 +91,7 @@ public sealed class DurabilityTests
     }
 
     [Fact]
-    public void A_late_report_of_the_disk_from_before_a_truncation_is_ignored()
+    public void A_late_disk_completion_from_before_a_truncation_is_ignored()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
         node.Hear(node.Peer(2).Appends(1, 1, 1, [1, 1]));

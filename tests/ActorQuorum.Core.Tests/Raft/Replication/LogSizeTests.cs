@@ -6,12 +6,11 @@ namespace ActorQuorum.Core.Tests.Raft.Replication;
 [Trait("Row", "RP-8")]
 public sealed class LogSizeTests
 {
-    /// <summary>The known sizes equal the sums of the entries after any sequence of changes.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Sizes_match_the_entries(ulong seed)
+    public void Tracked_sizes_match_the_entries_after_random_changes(ulong seed)
     {
         var random = new SplitMix64(seed);
         var log = new RaftLog([.. Enumerable.Range(6, 5).Select(index => EntryOf(index, random))], new(5, 1, IsReset: false));
@@ -57,7 +56,7 @@ public sealed class LogSizeTests
         var least = log.MinIndexWithin(last, bound);
         least.ShouldBeInRange(log.BaseIndex, last);
         Sum(log, least, last).ShouldBeLessThanOrEqualTo(bound);
-        if (least > log.BaseIndex) Sum(log, least - 1, last).ShouldBeGreaterThan(bound, "one more would fit");
+        if (least > log.BaseIndex) Sum(log, least - 1, last).ShouldBeGreaterThan(bound, "one more entry must exceed the bound");
     }
 
     private static long Between(long least, long most, SplitMix64 random) => least + random.Below(most - least + 1);

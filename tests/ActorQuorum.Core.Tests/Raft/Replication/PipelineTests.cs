@@ -3,7 +3,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Replication;
 
-/// <summary>Raft §5.3, leader: batches, a limited number of unanswered messages, and repetition of lost ones.</summary>
+/// <summary>Raft §5.3, leader side: batching, the limit on messages in flight, and retransmission.</summary>
 public sealed class PipelineTests
 {
     [Fact]
@@ -25,7 +25,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void The_next_append_does_not_wait_for_the_previous_answer()
+    public void The_next_append_does_not_wait_for_the_previous_reply()
     {
         var node = SettledLeader();
         for (var id = 1; id <= 3; id++) node.Propose(id);
@@ -35,7 +35,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void The_number_of_unanswered_appends_is_limited()
+    public void The_number_of_appends_in_flight_is_limited()
     {
         var node = SettledLeader(o => o with { AppendWindow = 3 });
         for (var id = 1; id <= 10; id++) node.Propose(id);
@@ -49,7 +49,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void The_size_of_a_batch_is_limited_but_has_at_least_one_entry()
+    public void A_batch_is_limited_in_size_but_has_at_least_one_entry()
     {
         var size = Logs.EntryOf(1, 1).SizeBytes;
         var node = SettledLeader(o => o with { AppendSizeBytes = size * 2 });
@@ -60,7 +60,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void A_new_leader_sends_one_message_and_waits_for_the_answer()
+    public void A_new_leader_sends_one_message_and_waits_for_the_reply()
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
@@ -85,7 +85,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void When_all_appends_are_lost_the_follower_is_asked_again()
+    public void When_all_appends_are_lost_the_follower_is_probed_again()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -98,7 +98,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void When_all_acknowledgements_are_lost_the_follower_is_asked_again()
+    public void When_all_acknowledgements_are_lost_the_follower_is_probed_again()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
@@ -121,7 +121,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void Late_acknowledgements_do_not_cause_repetitions()
+    public void Late_acknowledgements_do_not_cause_retransmissions()
     {
         var node = SettledLeader();
         node.Propose(1, 2, 3);
@@ -140,7 +140,7 @@ public sealed class PipelineTests
     }
 
     [Fact]
-    public void After_a_lost_connection_the_leader_continues_after_the_match_index()
+    public void After_a_lost_connection_the_leader_resumes_from_the_match_index()
     {
         var node = SettledLeader();
         node.Propose(1);
@@ -179,7 +179,7 @@ public sealed class PipelineTests
         node.Propose(1, 2);
         var appends = node.Cluster.Sent<AppendEntries>().ToList();
         appends.Count.ShouldBe(2);
-        (appends[0].Entries == appends[1].Entries).ShouldBeTrue("copied once");
+        (appends[0].Entries == appends[1].Entries).ShouldBeTrue("the entries are copied only once");
     }
 
     private static CoreNode SettledLeader(Func<RaftOptions, RaftOptions>? configure = null)

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Replication;
 
-/// <summary>Raft §8, dissertation §6.4: reads without a log entry. A round of heartbeats that started after the read confirms it.</summary>
+/// <summary>Raft §8, dissertation §6.4: a read needs no log entry, only a heartbeat round that starts after it arrives.</summary>
 [Trait("Row", "RN-3")]
 public sealed class ReadTests
 {
@@ -16,7 +16,7 @@ public sealed class ReadTests
         node.Reads.ShouldBeEmpty();
         node.Hear(node.Peer(2).Confirms(1, round));
         node.Hear(node.Peer(2).Confirms(1, round));
-        node.Reads.ShouldBeEmpty("two answers of one follower count once");
+        node.Reads.ShouldBeEmpty("two replies from one follower count once");
         node.Hear(node.Peer(3).Confirms(1, round));
         var ready = node.Reads.ShouldHaveSingleItem();
         ready.Index.ShouldBe(1);
@@ -60,7 +60,7 @@ public sealed class ReadTests
         node.Reads.ShouldBeEmpty();
         node.Hear(node.Peer(2).Acknowledges(2, 3));
         node.CommitIndex.ShouldBe(3);
-        node.Reads.ShouldBeEmpty("a round must be sent now");
+        node.Reads.ShouldBeEmpty("the read still needs a new heartbeat round");
         node.Hear(node.Peer(2).Confirms(2, node.Cluster.Sent<Heartbeat>().Max(h => h.Round)));
         node.Reads.ShouldHaveSingleItem().Index.ShouldBe(3);
     }
@@ -87,7 +87,7 @@ public sealed class ReadTests
         node.Turn(new Read(1) { CanWait = true });
         var first = node.Peer(2).Takes<Heartbeat>().Round;
         node.Hear(node.Peer(2).Confirms(1, first));
-        node.Reads.ShouldHaveSingleItem().RequestIds.ShouldBe([1], "the first one does not wait");
+        node.Reads.ShouldHaveSingleItem().RequestIds.ShouldBe([1], "the first read does not wait");
         node.Cluster.Drop();
 
         node.Turn(new Read(2) { CanWait = true });
@@ -159,7 +159,7 @@ public sealed class ReadTests
     }
 
     [Fact]
-    public void Confirmations_of_followers_without_a_vote_do_not_count()
+    public void Confirmations_from_followers_that_cannot_vote_do_not_count()
     {
         var node = SettledLeader(3);
         node.Read(1);

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Replication;
 
-/// <summary>Raft §5.3, follower: consistency check, conflicts and duplicates.</summary>
+/// <summary>Raft §5.3, follower side: consistency check, conflicts and duplicates.</summary>
 public sealed class ReplicationTests
 {
     [Fact]
@@ -83,7 +83,7 @@ public sealed class ReplicationTests
     }
 
     [Fact]
-    public void An_append_of_a_deposed_leader_is_refused()
+    public void An_append_from_a_deposed_leader_is_refused()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 3)[1];
         node.Hear(node.Peer(2).Appends(2, 1, 1, [2]));
@@ -113,7 +113,8 @@ public sealed class ReplicationTests
         persist.TruncateFrom.ShouldBe(2);
         persist.Entries.Select(e => e.Term).ShouldBe([4, 4]);
         node.Sync();
-        node.Peer(2).Takes().OfType<AppendEntriesReply>().ShouldNotContain(r => r.IsSuccess, "the entries of the former leader are removed");
+        node.Peer(2).Takes().OfType<AppendEntriesReply>()
+            .ShouldNotContain(r => r.IsSuccess, "the former leader's entries were truncated");
     }
 
     [Fact]

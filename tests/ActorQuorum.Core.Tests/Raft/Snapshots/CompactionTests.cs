@@ -25,7 +25,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_slow_follower_cannot_prevent_compactions_for_ever()
+    public void A_slow_follower_cannot_prevent_compactions_forever()
     {
         var node = LeaderOfSlowFollower(o => o with { HeldEntries = 2 });
         Write(node, 200, 201, 202);
@@ -62,7 +62,7 @@ public sealed class CompactionTests
         node.Core.Log.SizeBytes.ShouldBe(2 * s_entryBytes);
         Install(node, 6);
         node.Cluster.Transfers.ShouldHaveSingleItem().Metadata.Index.ShouldBe(9, "its snapshot is too old by now");
-        SlowFollower(node).OutgrewRetention.ShouldBeTrue("this is logged");
+        SlowFollower(node).OutgrewRetention.ShouldBeTrue("this flag triggers the warning");
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class CompactionTests
     public void A_follower_that_was_disconnected_later_does_not_cause_a_warning()
     {
         var node = LeaderOfSlowFollower();
-        SlowFollower(node).OutgrewRetention.ShouldBeFalse("it is its first snapshot");
+        SlowFollower(node).OutgrewRetention.ShouldBeFalse("this is the follower's first snapshot");
         Install(node, 6);
         Write(node, 200);
         node.TakeSnapshot();

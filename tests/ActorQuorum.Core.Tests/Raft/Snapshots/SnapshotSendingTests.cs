@@ -40,7 +40,7 @@ public sealed class SnapshotSendingTests
         var transfer = cluster.Transfers.ShouldHaveSingleItem();
         transfer.Metadata.Index.ShouldBe(11);
         leader.Core.Followers[1].IsSnapshotting.ShouldBeTrue();
-        behind.Leader().ShouldBe(leader.Id, "heartbeats go on");
+        behind.Leader().ShouldBe(leader.Id, "heartbeats continue during the transfer");
         leader.Role.ShouldBe(Role.Leader);
         cluster.Run(TimeSpan.FromSeconds(1));
         behind.Snapshot.Index.ShouldBe(11);
@@ -51,20 +51,20 @@ public sealed class SnapshotSendingTests
     }
 
     [Fact]
-    public void A_failed_transfer_is_repeated_after_a_pause()
+    public void A_failed_transfer_is_retried_after_a_delay()
     {
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         node.Hear(node.Peer(3).Confirms(1, 0));
         node.Cluster.Transfers.ShouldBeEmpty();
         node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
-        node.Cluster.Transfers.ShouldBeEmpty("it pauses");
+        node.Cluster.Transfers.ShouldBeEmpty("the leader waits before it retries");
         Beat(node, CoreCluster.Timeout + CoreCluster.Heartbeat);
         node.Cluster.Transfers.ShouldHaveSingleItem();
     }
 
     [Fact]
-    public void The_pause_grows_with_each_failed_transfer_up_to_a_limit()
+    public void The_retry_delay_grows_with_each_failed_transfer_up_to_a_limit()
     {
         var node = LeaderOfSlowFollower();
         int[] expected = [1, 2, 4, 8, 16, 16];
@@ -77,12 +77,13 @@ public sealed class SnapshotSendingTests
     }
 
     [Fact]
-    public void A_follower_with_the_snapshot_gets_no_second_one_after_a_lost_answer()
+    public void A_follower_with_the_snapshot_gets_no_second_one_after_a_lost_reply()
     {
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         Beat(node, CoreCluster.Timeout + CoreCluster.Heartbeat);
-        node.Cluster.Sent<AppendEntries>(a => a.To == CoreCluster.Id(3)).First().PreviousIndex.ShouldBe(6, "the leader asks for its last entry");
+        node.Cluster.Sent<AppendEntries>(a => a.To == CoreCluster.Id(3)).First()
+            .PreviousIndex.ShouldBe(6, "the leader first probes for the snapshot's last entry");
         node.Hear(node.Peer(3).Acknowledges(1, 6));
         Beat(node, CoreCluster.Timeout * 2);
         node.Cluster.Transfers.ShouldBeEmpty();
@@ -122,7 +123,7 @@ public sealed class SnapshotSendingTests
     }
 
     [Fact]
-    public void The_leader_asks_about_a_snapshot_without_an_acknowledgement()
+    public void The_leader_probes_a_follower_that_does_not_acknowledge_its_snapshot()
     {
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotSent(CoreCluster.Id(3), new(6, 1, Membership.Empty, [])));
@@ -139,7 +140,7 @@ public sealed class SnapshotSendingTests
     {
         var node = LeaderOfSlowFollower();
         node.Turn(new Unreachable(CoreCluster.Id(3)));
-        node.Core.Followers[1].IsSnapshotting.ShouldBeTrue("only the sender knows whether it still arrives");
+        node.Core.Followers[1].IsSnapshotting.ShouldBeTrue("only the sender knows whether the transfer can still succeed");
         node.Turn(new SnapshotSent(CoreCluster.Id(3), new(6, 1, Membership.Empty, [])));
         node.Turn(new Unreachable(CoreCluster.Id(3)));
         node.Core.Followers[1].IsSnapshotting.ShouldBeFalse();
@@ -156,14 +157,14 @@ public sealed class SnapshotSendingTests
         node.Sync();
         node.Hear(node.Peer(2).Acknowledges(1, 8));
         Beat(node, CoreCluster.Timeout * 9);
-        node.Core.Followers.Select(follower => follower.Id).ShouldContain(CoreCluster.Id(3), "it still learns that it was detached");
+        node.Core.Followers.Select(follower => follower.Id).ShouldContain(CoreCluster.Id(3), "it has yet to learn that it was detached");
         node.Cluster.Now += CoreCluster.Timeout;
         node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Core.Followers.Select(follower => follower.Id).ShouldNotContain(CoreCluster.Id(3));
         node.Cluster.Transfers.ShouldBeEmpty();
     }
 
-    /// <summary>A transfer fails. Returns the number of election timeouts until the next one.</summary>
+    /// <summary>Fails the current transfer, and returns the number of election timeouts until the next one.</summary>
     private static int TimeoutsUntilTheNext(CoreNode node)
     {
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));

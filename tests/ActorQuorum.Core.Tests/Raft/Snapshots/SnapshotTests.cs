@@ -7,12 +7,12 @@ using static ActorQuorum.Core.Tests.Harness.Compacted;
 
 namespace ActorQuorum.Core.Tests.Raft.Snapshots;
 
-/// <summary>Raft §7: a snapshot replaces the start of the log, and a follower can install the snapshot of a leader.</summary>
+/// <summary>Raft §7: a snapshot replaces the start of the log, and a follower can install its leader's snapshot.</summary>
 [Trait("Row", "CO-9")]
 public sealed class SnapshotTests
 {
     [Fact]
-    public void A_snapshot_replaces_all_earlier_entries_except_the_last_ones()
+    public void A_snapshot_replaces_all_earlier_entries_except_the_trailing_ones()
     {
         var leader = Leader(trailing: 3);
         leader.Core.Log.BaseIndex.ShouldBe(8);
@@ -46,7 +46,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_of_an_old_term_is_ignored()
+    public void A_snapshot_from_an_old_term_is_ignored()
     {
         var node = Follower();
         node.Turn(Arrived(node, 9, 1) with { Term = 0 });
@@ -66,7 +66,7 @@ public sealed class SnapshotTests
         node.Cluster.Pass(TimeSpan.FromSeconds(2), node);
         node.Role.ShouldBe(Role.Follower);
         node.Install();
-        node.Snapshot.Index.ShouldBe(9, "one at a time");
+        node.Snapshot.Index.ShouldBe(9, "only one snapshot is installed at a time");
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class SnapshotTests
         var refusal = node.Peer(2).Takes<AppendEntriesReply>();
         (refusal.HintIndex, refusal.HintTerm).ShouldBe((9, 1));
         node.Hear(node.Peer(2).Appends(0, 4, 0, []));
-        node.Peer(2).Takes<AppendEntriesReply>().IsSuccess.ShouldBeFalse("of an old term");
+        node.Peer(2).Takes<AppendEntriesReply>().IsSuccess.ShouldBeFalse("the message is from an old term");
     }
 
     [Fact]
@@ -182,17 +182,18 @@ public sealed class SnapshotTests
     {
         var state = new HardState(1, MemberId.None, true, CoreCluster.View(3));
         var node = CoreCluster.From(3, _ => new(
-            state, [EntryOf(5, 1, new(CoreCluster.View(2))), EntryOf(6, 1, new(CoreCluster.View(3))), EntryOf(7, 1, new(CoreCluster.View(1)))])
+            state,
+            [EntryOf(5, 1, new(CoreCluster.View(2))), EntryOf(6, 1, new(CoreCluster.View(3))), EntryOf(7, 1, new(CoreCluster.View(1)))])
         {
             Base = new(4, 1, false), Snapshot = new(6, 1, new(CoreCluster.View(3)), CoreCluster.View(3)),
         })[1];
         VotersOf(node).ShouldBe([1]);
         node.Hear(node.Peer(2).Appends(2, 6, 1, [2]));
-        VotersOf(node).ShouldBe([1, 2, 3], "rolled back with its entry");
+        VotersOf(node).ShouldBe([1, 2, 3], "a configuration is rolled back with its entry");
     }
 
     [Fact]
-    public void A_late_report_of_the_disk_from_before_an_installation_is_ignored()
+    public void A_late_disk_completion_from_before_an_installation_is_ignored()
     {
         var node = Follower();
         node.Hear(node.Peer(2).Appends(1, 6, 1, [.. Enumerable.Repeat(1L, 24)]));

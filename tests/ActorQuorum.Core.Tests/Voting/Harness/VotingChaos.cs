@@ -3,9 +3,8 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.Core.Tests.Voting.Harness;
 
 /// <summary>
-/// Causes random faults, and then none. The safety checks always apply. After the last fault, all nodes must follow one master within a
-/// time limit.
-/// Nodes that stopped are started again.
+/// Injects random faults for a while, with the safety checks running throughout. It then restarts the nodes that stopped, and
+/// requires all nodes to follow one master within a time limit.
 /// </summary>
 internal sealed class VotingChaos
 {
@@ -22,7 +21,11 @@ internal sealed class VotingChaos
     {
         _seed = seed;
         _random = new(seed ^ 0xC4A05);
-        _cluster = new(seed) { LostDatagrams = (int)_random.Below(900), MaxLatency = TimeSpan.FromMilliseconds(1 + _random.Below(_random.Below(2) == 0 ? 5 : 150)) };
+        _cluster = new(seed)
+        {
+            LostDatagrams = (int)_random.Below(900),
+            MaxLatency = TimeSpan.FromMilliseconds(1 + _random.Below(_random.Below(2) == 0 ? 5 : 150)),
+        };
         _names = [.. Enumerable.Range(0, 1 + (int)_random.Below(6)).Select(i => $"n{i}")];
         _onMinority = (OnMinority)_random.Below(2);
         _metric = (VotingMetric)_random.Below(2);
@@ -51,7 +54,7 @@ internal sealed class VotingChaos
 
     private void ComeToRest()
     {
-        _cluster.Note("peace");
+        _cluster.Note("faults end");
         _cluster.Heal();
         _cluster.LostDatagrams = 0;
         _cluster.MaxLatency = TimeSpan.FromMilliseconds(2);
@@ -68,20 +71,23 @@ internal sealed class VotingChaos
             if (IsAtRest()) return;
         }
 
-        throw new TimeoutException($"seed {_seed}: no rest\n{_cluster}\n{string.Join('\n', _cluster.Log.TakeLast(80))}");
+        throw new TimeoutException($"seed {_seed}: the nodes did not converge\n{_cluster}\n{string.Join('\n', _cluster.Log.TakeLast(80))}");
     }
 
     private bool IsAtRest()
     {
         if (_cluster.Running.Count() != _names.Length || _cluster.Masters is not [var master]) return false;
         return _cluster.Running.All(node => node.Master == master.Name && node.Core.Epoch == master.Core.ActingEpoch
-            && node.Core.Roster == master.Core.Roster && !master.Core.Roster.IsChanging && master.Core.Roster.Members.Length == _names.Length);
+            && node.Core.Roster == master.Core.Roster && !master.Core.Roster.IsChanging
+            && master.Core.Roster.Members.Length == _names.Length);
     }
 
     private void Start(string name)
     {
         var rate = _drifts ? 0.85 + (_random.Below(301) / 1000.0) : 1;
-        _cluster.Start(name, 8000 + (int)_random.Below(200), configure: options => options with { OnMinority = _onMinority, Metric = _metric }, rate: rate);
+        _cluster.Start(
+            name, 8000 + (int)_random.Below(200),
+            configure: options => options with { OnMinority = _onMinority, Metric = _metric }, rate: rate);
     }
 
     private void Fault()
@@ -97,7 +103,9 @@ internal sealed class VotingChaos
             case 6 or 7: Partition(); break;
             case 8: OneWay(); break;
             case 9 or 10: _cluster.Note("heal"); _cluster.Heal(); break;
-            case 11: if (node is not null) node.DiskDelay = TimeSpan.FromMilliseconds(_random.Below(2) == 0 ? 2 : _random.Below(1000)); break;
+            case 11:
+                if (node is not null) node.DiskDelay = TimeSpan.FromMilliseconds(_random.Below(2) == 0 ? 2 : _random.Below(1000));
+                break;
             case 12: if (node is not null && _random.Below(4) == 0) Start(name); break;
             case 13: if (node is not null) { node.Crash(); Start(name); } break;
             default: break;

@@ -5,9 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting.Harness;
 
 /// <summary>
-/// Cores of the constant election in virtual time, with a network that can be interrupted. The cluster checks after each step that no two
-/// nodes act as
-/// master in the same formation or in the same epoch.
+/// Runs constant election cores in virtual time, over a network that can be partitioned. After each step, it checks that no two
+/// nodes act as master in the same formation or in the same epoch.
 /// </summary>
 internal sealed class VotingCoreCluster(ulong seed = 1)
 {
@@ -41,7 +40,8 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
     public VotingCoreNode this[string name] => Nodes.Last(node => node.Name == name);
 
     /// <summary>Starts a node. A restarted node keeps its disk.</summary>
-    public VotingCoreNode Start(string name, int port = 8080, string? host = null, Func<VotingOptions, VotingOptions>? configure = null, double rate = 1)
+    public VotingCoreNode Start(
+        string name, int port = 8080, string? host = null, Func<VotingOptions, VotingOptions>? configure = null, double rate = 1)
     {
         var former = Nodes.LastOrDefault(node => node.Name == name && (host is null || node.Self.Host == host));
         var birthMs = EpochMs + (long)Now.TotalMilliseconds;
@@ -95,7 +95,8 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
     {
         var from = Now;
         if (!RunUntil(isReached, TimeSpan.FromSeconds(withinSeconds)))
-            throw new TimeoutException($"not within {withinSeconds} s: {what}\n{this}\n{string.Join('\n', Log.TakeLast(60))}");
+            throw new TimeoutException(
+                $"timed out after {withinSeconds} s waiting until {what}\n{this}\n{string.Join('\n', Log.TakeLast(60))}");
         return Now - from;
     }
 
@@ -107,13 +108,15 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
     {
         if (!node.IsActing) return;
         var epoch = node.Core.ActingEpoch;
-        if (node.Core.DurableEpoch.Counter < epoch.Counter) throw new InvalidOperationException($"{node.Name} acts in {epoch}, which is not durable\n{Story}");
-        if (!_masters.TryAdd((epoch.Formation, epoch.Counter), node.Name + node.Self.Id) && _masters[(epoch.Formation, epoch.Counter)] != node.Name + node.Self.Id)
+        if (node.Core.DurableEpoch.Counter < epoch.Counter)
+            throw new InvalidOperationException($"{node.Name} acts in {epoch}, which is not durable\n{Story}");
+        if (!_masters.TryAdd((epoch.Formation, epoch.Counter), node.Name + node.Self.Id)
+            && _masters[(epoch.Formation, epoch.Counter)] != node.Name + node.Self.Id)
             throw new InvalidOperationException($"epoch {epoch} has two masters\n{Story}");
         foreach (var other in Running)
         {
             if (other != node && other.IsActing && other.Core.ActingEpoch.Formation == epoch.Formation)
-                throw new InvalidOperationException($"{node.Name} and {other.Name} act at once in {epoch.Formation}\n{Story}");
+                throw new InvalidOperationException($"{node.Name} and {other.Name} both act as master in {epoch.Formation}\n{Story}");
         }
     }
 

@@ -70,7 +70,8 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
     }
 
     public override string ToString() =>
-        $"{Name} {(IsRunning ? "runs" : $"ended {Stop?.Reason}")} {Core.Role} master={Master} acting={IsActing} epoch={Core.Epoch} {Core.Participation} "
+        $"{Name} {(IsRunning ? "running" : $"stopped {Stop?.Reason}")} {Core.Role} master={Master} acting={IsActing} "
+        + $"epoch={Core.Epoch} {Core.Participation} "
         + $"roster={Core.Roster.Stamp}[{string.Join(',', Core.Roster.Members.Select(entry => entry.Member.Name))}] "
         + $"others=[{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
@@ -97,7 +98,8 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
         var effects = Core.EndTurn();
         Roles.AddRange(effects.RoleChanges);
         Events.AddRange(effects.Events);
-        foreach (var role in effects.RoleChanges) cluster.Note($"{Name} {role.From}->{role.To} {role.Master?.Name} {role.Epoch} {role.Cause}");
+        foreach (var role in effects.RoleChanges)
+            cluster.Note($"{Name} {role.From}->{role.To} {role.Master?.Name} {role.Epoch} {role.Cause}");
         foreach (var happened in effects.Events) cluster.Note($"{Name} {happened}");
         if (effects.Persist is { } persist) cluster.After(DiskDelay, () => Persist(persist));
         foreach (var member in effects.Connect) Connect(member);
@@ -130,7 +132,8 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
 
     private void Send(VotingMessage message)
     {
-        if (_connected.Contains(message.To) && cluster.Nodes.Find(node => node.Self.Id == message.To) is { } other) Deliver(other, new MessageReceived(message));
+        if (_connected.Contains(message.To) && cluster.Nodes.Find(node => node.Self.Id == message.To) is { } other)
+            Deliver(other, new MessageReceived(message));
     }
 
     /// <summary>Delivers a message. On a new connection, each node first learns of the other.</summary>

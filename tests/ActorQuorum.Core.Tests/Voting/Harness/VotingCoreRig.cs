@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting.Harness;
 
-/// <summary>One core whose peers are simulated by the test, for message orders that real nodes rarely cause.</summary>
+/// <summary>One core whose peers are simulated by the test, to produce message orderings that are rare among real nodes.</summary>
 internal sealed class VotingCoreRig(VotingOptions options)
 {
     private readonly Dictionary<MemberId, long> _sequences = [];
@@ -41,21 +41,23 @@ internal sealed class VotingCoreRig(VotingOptions options)
         Core.BeginTurn();
     }
 
-    /// <summary>Receives a beat that echoes the last one of this node. The test can change the beat.</summary>
+    /// <summary>Receives a beat that echoes this node's last beat. The test can modify it before delivery.</summary>
     public void Hear(VotingMember from, Func<Beat, Beat>? change = null)
     {
         Take(new PeerFound(from));
         var beat = new Beat(
-            from.Id, Core.Self.Id, Next(from.Id), Now, _lastSent.GetValueOrDefault(from.Id), VotingEpoch.None, MemberId.None, ClaimState.None, default, from.Id,
-            VotingMetric.EarliestBirth, 0, FormationId.None, 0, Participation.Ordinary, 0);
+            from.Id, Core.Self.Id, Next(from.Id), Now, _lastSent.GetValueOrDefault(from.Id), VotingEpoch.None, MemberId.None,
+            ClaimState.None, default, from.Id, VotingMetric.EarliestBirth, 0, FormationId.None, 0, Participation.Ordinary, 0);
         Take(new MessageReceived(change?.Invoke(beat) ?? beat));
     }
 
     public void HearRoster(VotingMember from, VotingEpoch epoch, ClaimState claimState, Roster roster) =>
         Take(new MessageReceived(new RosterUpdate(from.Id, Core.Self.Id, Next(from.Id), Now, epoch, claimState, roster)));
 
-    public Roster RosterOf(RosterStamp stamp, params VotingMember[] members) =>
-        new(stamp, [.. members.OrderBy(member => member.Id).Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.Sent : 0))], []);
+    public Roster RosterOf(RosterStamp stamp, params VotingMember[] members) => new(
+        stamp,
+        [.. members.OrderBy(member => member.Id).Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.Sent : 0))],
+        []);
 
     /// <summary>Finishes all disk writes.</summary>
     public void MakeDurable() => Take(new EpochDurable(Persists[^1].Sequence));
@@ -72,7 +74,7 @@ internal sealed class VotingCoreRig(VotingOptions options)
         }
     }
 
-    /// <summary>Advances the time without ticks and messages.</summary>
+    /// <summary>Advances the time without ticks or messages.</summary>
     public void Pause(double seconds) => Now += TimeSpan.FromSeconds(seconds);
 
     private long Next(MemberId id) => _sequences[id] = _sequences.GetValueOrDefault(id) + 1;
