@@ -2,7 +2,7 @@ using System.Text;
 
 namespace ActorQuorum;
 
-/// <summary>The bytes of a key, a value or a payload. Strings are converted from and to UTF-8.</summary>
+/// <summary>The bytes of a key, a value or a payload. Strings are converted to and from UTF-8.</summary>
 public readonly struct Bytes : IEquatable<Bytes>
 {
     /// <summary>Wraps memory without copying it. Do not change the memory afterwards.</summary>
@@ -33,12 +33,12 @@ public readonly struct Bytes : IEquatable<Bytes>
     /// <param name="memory">The memory.</param>
     public static implicit operator Bytes(ReadOnlyMemory<byte> memory) => new(memory);
 
-    /// <summary>Whether both have the same content.</summary>
+    /// <summary>Determines whether two values have the same content.</summary>
     /// <param name="left">The first value.</param>
     /// <param name="right">The second value.</param>
     public static bool operator ==(Bytes left, Bytes right) => left.Equals(right);
 
-    /// <summary>Whether the contents differ.</summary>
+    /// <summary>Determines whether two values have different content.</summary>
     /// <param name="left">The first value.</param>
     /// <param name="right">The second value.</param>
     public static bool operator !=(Bytes left, Bytes right) => !left.Equals(right);
@@ -70,7 +70,7 @@ public readonly struct Bytes : IEquatable<Bytes>
         return hash.ToHashCode();
     }
 
-    /// <summary>Decodes the bytes as UTF-8. Invalid bytes become �.</summary>
+    /// <summary>Decodes the bytes as UTF-8. Invalid sequences are replaced with U+FFFD.</summary>
     /// <returns>The string.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
 }

@@ -3,10 +3,10 @@ namespace ActorQuorum;
 /// <summary>How fresh a query's answer must be.</summary>
 public enum Consistency
 {
-    /// <summary>The answer includes every write that was acknowledged before the query began (ReadIndex, Raft §8). This needs a quorum.</summary>
+    /// <summary>The answer reflects every write acknowledged before the query began. Requires a quorum (ReadIndex, Raft §8).</summary>
     Linearizable,
 
-    /// <summary>This node answers at once from its own state, which can be outdated.</summary>
+    /// <summary>This node answers immediately from its local state, which may be stale.</summary>
     Serializable,
 }
 
@@ -21,7 +21,7 @@ public sealed record MemberInfo(MemberId Id, string Name, string PeerAddress, st
     public bool IsLearner { get; init; }
 }
 
-/// <summary>The state of a node and its cluster at one moment, as the node knows it.</summary>
+/// <summary>A node's point-in-time view of itself and its cluster.</summary>
 public sealed record NodeStatus
 {
     /// <summary>The id of the cluster.</summary>
@@ -36,7 +36,7 @@ public sealed record NodeStatus
     /// <summary>The current role of this node.</summary>
     public Role Role { get; init; }
 
-    /// <summary>The latest term that this node knows.</summary>
+    /// <summary>The latest term that this node has seen.</summary>
     public long Term { get; init; }
 
     /// <summary>The leader of that term, or <see cref="MemberId.None"/>.</summary>
@@ -57,30 +57,34 @@ public sealed record NodeStatus
     /// <summary>The size of the log in bytes, on disk or in memory.</summary>
     public long LogSizeBytes { get; init; }
 
-    /// <summary>The approximate memory of the key-value store in bytes, including old versions.</summary>
+    /// <summary>The approximate memory usage of the key-value store in bytes, including old versions.</summary>
     public long StateSizeBytes { get; init; }
 
     /// <summary>The size in bytes at which the key-value store refuses puts.</summary>
     public long StateQuotaBytes { get; init; }
 
-    /// <summary>Whether this node can vote and counts for quorums. A node with a new data directory must first be accepted by the others.</summary>
+    /// <summary>Whether this node can vote and counts toward a quorum.</summary>
+    /// <remarks>A node with a new data directory cannot vote until the other members have accepted it.</remarks>
     public bool CanVote { get; init; }
 }
 
 /// <summary>A running node.</summary>
 public interface IQuorumNode
 {
-    /// <summary>The latest state that this node knows.</summary>
+    /// <summary>The node's current view of itself and its cluster.</summary>
     NodeStatus Status { get; }
 
     /// <summary>Completes when the node has stopped. Faults with the cause if the node had to stop itself (fail-stop).</summary>
     Task Completion { get; }
 
-    /// <summary>Replicates a command, and returns its result after it was committed and applied. A follower forwards it to the leader.</summary>
+    /// <summary>Replicates a command and returns its result once it has been committed and applied.</summary>
+    /// <remarks>A follower forwards the command to the leader.</remarks>
     /// <param name="command">The command in the state machine's encoding. Do not change the memory afterwards.</param>
     /// <param name="cancellationToken">Cancels only the wait. The command may still take effect.</param>
     /// <returns>The state machine's result.</returns>
-    /// <exception cref="QuorumException">There is no result. <see cref="QuorumException.Error"/> says whether the command may have taken effect.</exception>
+    /// <exception cref="QuorumException">
+    /// The request failed. <see cref="QuorumException.Error"/> indicates whether the command may have taken effect.
+    /// </exception>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default);
 
     /// <summary>Answers a query from the state machine.</summary>
@@ -88,6 +92,6 @@ public interface IQuorumNode
     /// <param name="consistency">How fresh the answer must be.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The state machine's result.</returns>
-    /// <exception cref="QuorumException">There is no result.</exception>
+    /// <exception cref="QuorumException">The request failed.</exception>
     Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default);
 }

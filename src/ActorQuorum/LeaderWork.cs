@@ -1,16 +1,13 @@
 namespace ActorQuorum;
 
-/// <summary>Runs work while a node is the leader: once per term, and never twice at a time.</summary>
-/// <param name="work">The work. It gets the role of the node.</param>
-/// <param name="delay">Returns the time between the election and the start of the work.</param>
-/// <param name="time">Measures the delay.</param>
+/// <summary>Runs work once per term while a node is the leader, starting after a delay. Runs never overlap.</summary>
 internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, Func<TimeSpan> delay, TimeProvider time)
 {
     private readonly Func<NodeRole, CancellationToken, Task> _work = work;
     private readonly Func<TimeSpan> _delay = delay;
     private readonly TimeProvider _time = time;
 
-    /// <summary>Starts and cancels the work when the role changes. Ends when there are no more roles, or when the work fails.</summary>
+    /// <summary>Starts and cancels the work as the role changes. Completes when the role stream ends or the work fails.</summary>
     public async Task RunAsync(Func<CancellationToken, IAsyncEnumerable<NodeRole>> roles, CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -22,16 +19,18 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
             {
                 if (role.IsLeader && role.Term == term) continue;
 
-                // If the work fails now, it must not be ended again below. The next cluster of this node can have the same term again.
+                // Clear run first, so that the finally block does not end it a second time if EndAsync throws.
                 var previous = run;
                 run = null;
                 await EndAsync(previous).ConfigureAwait(false);
+
+                // Forget the term after losing leadership, because this node's next cluster may reuse the same term number.
                 (run, term) = role.IsLeader ? (new Run(this, role, ending), role.Term) : (null, 0);
             }
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            // The caller has cancelled, or the work has failed. Its error is thrown below.
+            // Either the caller cancelled or the work failed. The finally block rethrows the work's exception.
         }
         finally
         {
@@ -50,7 +49,8 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         private readonly CancellationTokenSource _leading = new();
         private readonly Task _task;
 
-        public Run(LeaderWork owner, NodeRole role, CancellationTokenSource failed) => _task = Task.Run(() => WorkAsync(owner, role, failed));
+        public Run(LeaderWork owner, NodeRole role, CancellationTokenSource failed) =>
+            _task = Task.Run(() => WorkAsync(owner, role, failed));
 
         public async Task EndAsync()
         {

@@ -12,9 +12,9 @@ public static class ProcessorCalls
     /// <param name="cancellationToken">Cancels only the wait. The command may still take effect.</param>
     /// <returns>The handler's result, after the command was committed and applied.</returns>
     /// <exception cref="QuorumException">
-    /// The command had no effect, because the leader or another reachable member does not have the processor
-    /// (<see cref="QuorumError.UnknownProcessor"/>), or because the handler failed (<see cref="QuorumError.ProcessorFailed"/>). Or the command
-    /// was not acknowledged: <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The request failed. The command had no effect if a reachable member lacks the processor
+    /// (<see cref="QuorumError.UnknownProcessor"/>) or the handler failed (<see cref="QuorumError.ProcessorFailed"/>).
+    /// In other cases, <see cref="QuorumException.Error"/> indicates whether the command may have taken effect.
     /// </exception>
     public static async Task<Bytes> EnqueueAsync(
         this IQuorumNode node, string name, Bytes payload = default, CancellationToken cancellationToken = default)
@@ -23,7 +23,9 @@ public static class ProcessorCalls
         ArgumentNullException.ThrowIfNull(name);
         if (ProcessorSet.ValidateName(name) is { } why) throw new ArgumentException(why, nameof(name));
         var result = await node.ProposeAsync(ProcessFields.Encode(name, payload.Span), cancellationToken).ConfigureAwait(false);
-        return result.IsSuccess ? result.Payload : throw new QuorumException(ErrorOf(result.Code), result.Error ?? "the command was refused without a reason");
+        return result.IsSuccess
+            ? result.Payload
+            : throw new QuorumException(ErrorOf(result.Code), result.Error ?? "the command was refused without a reason");
     }
 
     private static QuorumError ErrorOf(int code) => code switch

@@ -3,20 +3,20 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <summary>Configures the parts of a node that are code, such as processors.</summary>
+/// <summary>Configures the parts of a node that are defined in code, such as processors.</summary>
 public sealed class QuorumBuilder
 {
     private readonly Dictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
-    /// <summary>Whether the program's generic host stops when the node stops itself.</summary>
     internal bool IsHostStoppedToo { get; private set; }
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
     /// (docs/guides/write-a-processor.md).
     /// </summary>
-    /// <param name="name">The name, with 1 to 64 letters, digits, dots, dashes and underscores. If the behavior changes, use a new
-    /// name.</param>
+    /// <param name="name">
+    /// The name: 1 to 64 letters, digits, dots, dashes or underscores. Use a new name whenever the handler's behavior changes.
+    /// </param>
     /// <param name="handler">The function that executes a command. It must be deterministic.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
@@ -30,7 +30,8 @@ public sealed class QuorumBuilder
         if (_processors.Count == ProcessorSet.CountLimit)
         {
             throw new InvalidOperationException(
-                $"A node can have at most {ProcessorSet.CountLimit} processors, so '{name}' was not added. Handle several kinds of commands in one processor.");
+                $"A node can have at most {ProcessorSet.CountLimit} processors, so '{name}' was not added. "
+                + "Handle several kinds of commands in one processor.");
         }
 
         _processors.Add(name, handler);
@@ -47,7 +48,6 @@ public sealed class QuorumBuilder
 
     internal IReadOnlyDictionary<string, ProcessorHandler> Processors => _processors;
 
-    /// <summary>Creates the node's processors. Failures are logged.</summary>
     internal ProcessorSet ToProcessors(string node, ILogger logger) => new(_processors, (name, index, cause) => logger.LogWarning(
         cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index));
 }

@@ -3,40 +3,40 @@ namespace ActorQuorum;
 /// <summary>The reason why a request failed.</summary>
 public enum QuorumError
 {
-    /// <summary>No leader was found before the deadline. The request was not sent, so it is safe to repeat.</summary>
+    /// <summary>No leader was found before the deadline. The request was not sent, so it is safe to retry.</summary>
     NoLeader,
 
-    /// <summary>A query was not answered before the deadline. It is safe to repeat. Commands fail with <see cref="OutcomeUnknown"/> instead.</summary>
+    /// <summary>A query timed out and is safe to retry. A command fails with <see cref="OutcomeUnknown"/> instead.</summary>
     TimedOut,
 
-    /// <summary>The command was sent, but no answer came. It may have taken effect, or may still do so later.</summary>
+    /// <summary>The command was sent, but no answer arrived. It may have taken effect, or may still do so later.</summary>
     OutcomeUnknown,
 
-    /// <summary>Too many requests are waiting on this node. The request had no effect. Repeat it later.</summary>
+    /// <summary>Too many requests are pending on this node. The request had no effect. Retry later.</summary>
     Overloaded,
 
     /// <summary>The command exceeds the size limit.</summary>
     TooLarge,
 
     /// <summary>
-    /// The store has reached its quota, or a disk is nearly full. Only commands that free space are accepted, such as deletes. Nothing was
-    /// changed.
+    /// The store has reached its quota, or a disk is nearly full. Nothing was changed.
+    /// Commands that free space, such as deletes, are still accepted.
     /// </summary>
     NoSpace,
 
     /// <summary>The node is stopping or has stopped.</summary>
     Stopped,
 
-    /// <summary>The leader is known, but could not be reached before the deadline. The request was not sent, so it is safe to repeat.</summary>
+    /// <summary>The leader is known, but could not be reached in time. The request was not sent, so it is safe to retry.</summary>
     LeaderUnreachable,
 
     /// <summary>This node is not part of a cluster, because it was removed or has not been added yet.</summary>
     NotAMember,
 
-    /// <summary>Another membership change is in progress. Nothing was changed. Repeat the request later.</summary>
+    /// <summary>Another membership change is in progress. Nothing was changed. Retry later.</summary>
     ChangeInProgress,
 
-    /// <summary>A member with the same id, name or peer address exists already. Nothing was changed.</summary>
+    /// <summary>A member with the same id, name or peer address already exists. Nothing was changed.</summary>
     AlreadyAMember,
 
     /// <summary>No member has this id or name. Nothing was changed.</summary>
@@ -45,10 +45,10 @@ public enum QuorumError
     /// <summary>The member cannot be promoted, because it is not a learner. Nothing was changed.</summary>
     NotALearner,
 
-    /// <summary>The learner has not caught up with the leader yet. Nothing was changed. Repeat the request later.</summary>
+    /// <summary>The learner has not caught up with the leader yet. Nothing was changed. Retry later.</summary>
     LearnerBehind,
 
-    /// <summary>After the change, there would be no voter, or too few running ones. Nothing was changed.</summary>
+    /// <summary>The change would leave no voters, or too few running voters for a quorum. Nothing was changed.</summary>
     TooFewVoters,
 
     /// <summary>The cluster already has the maximum number of members. Nothing was changed.</summary>
@@ -60,7 +60,10 @@ public enum QuorumError
     /// <summary>The processor threw an exception or exceeded a limit. All nodes discard its changes.</summary>
     ProcessorFailed,
 
-    /// <summary>The state machine refused the request, for example because its key is missing or its revision was compacted. Nothing was changed.</summary>
+    /// <summary>
+    /// The state machine refused the request, for example because its key is missing or its revision was compacted.
+    /// Nothing was changed.
+    /// </summary>
     Refused,
 }
 

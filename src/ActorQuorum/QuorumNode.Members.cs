@@ -8,7 +8,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum;
 
-/// <content>Changes of the cluster's members.</content>
+/// <content>Membership changes.</content>
 public sealed partial class QuorumNode : IMembershipNode
 {
     private static readonly TimeSpan s_attachTimeout = TimeSpan.FromMinutes(10);
@@ -16,15 +16,13 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <summary>The maximum that the log can store (<see cref="ByteReader.Milliseconds"/>).</summary>
     private static readonly TimeSpan s_maxAttachTimeout = TimeSpan.FromDays(365);
 
-    /// <summary>
-    /// Adds members as learners. When this method returns, start their processes. When all of them have caught up, they become voters together. If
-    /// that takes too long, they stay learners.
-    /// </summary>
+    /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
+    /// <remarks>Start their processes after this method returns. If they do not catch up in time, they remain learners.</remarks>
     /// <param name="newcomers">The new members.</param>
-    /// <param name="timeout">How long they can take to catch up, from a millisecond to a year. Null means ten minutes.</param>
+    /// <param name="timeout">The time allowed for catching up, from one millisecond to one year. The default is ten minutes.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown. <see cref="QuorumException.Error"/> says which.</exception>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
         IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
@@ -38,7 +36,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <param name="newcomers">The new members.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown. <see cref="QuorumException.Error"/> says which.</exception>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
         IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new AddLearners([.. Named(newcomers)]), cancellationToken);
@@ -47,24 +45,26 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <param name="members">The members.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown. <see cref="QuorumException.Error"/> says which.</exception>
-    public Task<IReadOnlyList<MemberInfo>> PromoteAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new PromoteMembers(Known(members)), cancellationToken);
 
-    /// <summary>Removes members, all in one change. Their processes keep running and refuse requests, so stop them.</summary>
+    /// <summary>Removes members in a single change. Their processes keep running, but refuse requests, until you stop them.</summary>
     /// <param name="members">The members.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>The remaining members.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown. <see cref="QuorumException.Error"/> says which.</exception>
-    public Task<IReadOnlyList<MemberInfo>> DetachAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> DetachAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new DetachMembers(Known(members)), cancellationToken);
 
     /// <summary>Changes the name or the addresses of a member.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="contact">The new name and addresses. Empty ones stay as they are.</param>
+    /// <param name="contact">The new name and addresses. An empty string keeps the current value.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown. <see cref="QuorumException.Error"/> says which.</exception>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, NewMember contact, CancellationToken cancellationToken = default)
     {
         var change = new UpdateContact(member, Checked(contact, isAdded: false));
@@ -73,19 +73,18 @@ public sealed partial class QuorumNode : IMembershipNode
         return ChangeMembersAsync(change, cancellationToken);
     }
 
-    /// <summary>Requests a change of the members. A follower forwards the request to the leader.</summary>
-    /// <param name="change">The change.</param>
-    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
-    /// <returns>All members after the change was committed, in the order of their names.</returns>
-    /// <exception cref="QuorumException">The change was not made, or its outcome is unknown.</exception>
-    internal async Task<IReadOnlyList<MemberInfo>> ChangeMembersAsync(MembershipChange change, CancellationToken cancellationToken = default)
+    /// <summary>Requests a membership change. Once it is committed, returns all members sorted by name.</summary>
+    internal async Task<IReadOnlyList<MemberInfo>> ChangeMembersAsync(
+        MembershipChange change, CancellationToken cancellationToken = default)
     {
         var command = change.Encode();
         using var place = Enter(command, cancellationToken);
         using var request = _instance.Ask(RequestKind.Change, Consistency.Linearizable, command, null, cancellationToken);
         var answer = await request.Task.ConfigureAwait(false);
         if (!MembershipEncoding.TryDecode(answer.Result!.Payload.Span, out var membership))
-            throw Refused(QuorumError.OutcomeUnknown, "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");
+            throw Refused(
+                QuorumError.OutcomeUnknown,
+                "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");
         return [.. membership.Members.Select(_instance.Actors.View.MemberOf).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
@@ -108,10 +107,12 @@ public sealed partial class QuorumNode : IMembershipNode
         ArgumentNullException.ThrowIfNull(members);
         return members.Count <= Membership.MaxMembers
             ? [.. members]
-            : throw Refused(QuorumError.NoSuchMember, $"the request contains {members.Count} members, but a cluster has at most {Membership.MaxMembers}");
+            : throw Refused(
+                QuorumError.NoSuchMember,
+                $"the request contains {members.Count} members, but a cluster has at most {Membership.MaxMembers}");
     }
 
-    /// <summary>Applies the rules for members in a configuration file, because all members must always be able to read the log.</summary>
+    /// <summary>Applies the same rules as the configuration file, so that no invalid name or address ever reaches the log.</summary>
     private static MemberContact Checked(NewMember member, bool isAdded)
     {
         ArgumentNullException.ThrowIfNull(member);
@@ -119,8 +120,11 @@ public sealed partial class QuorumNode : IMembershipNode
             throw new ArgumentException($"The member's name {why}", nameof(member));
         foreach (var address in (string[])[member.PeerAddress, member.ClientAddress])
             if (address.Length > 0 && !MembersReader.IsHostAndPort(address))
-                throw new ArgumentException($"A member's address is host:port with a port from 1 to 65535, such as 127.0.0.1:7101; this is \"{address}\".", nameof(member));
-        if (isAdded && member.PeerAddress.Length == 0) throw new ArgumentException("A member that is added needs a peer address.", nameof(member));
+                throw new ArgumentException(
+                    $"A member's address must be host:port with a port from 1 to 65535, such as 127.0.0.1:7101, but is \"{address}\".",
+                    nameof(member));
+        if (isAdded && member.PeerAddress.Length == 0)
+            throw new ArgumentException("A new member needs a peer address.", nameof(member));
         return new(member.Name, member.PeerAddress, member.ClientAddress);
     }
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum;
 
-/// <content>The members that most programs use.</content>
+/// <content>The most commonly used parts of the API.</content>
 public sealed partial class QuorumNode
 {
     private QuorumStore? _store;
@@ -29,7 +29,7 @@ public sealed partial class QuorumNode
     /// <summary>The key-value store.</summary>
     public QuorumStore Store => _store ??= new(this);
 
-    /// <summary>The leases. The keys of a lease are deleted when nobody renews it.</summary>
+    /// <summary>The leases. When a lease is not renewed in time, its keys are deleted.</summary>
     public QuorumLeases Leases => _leases ??= new(this);
 
     private NodeRole CurrentRole
@@ -41,18 +41,19 @@ public sealed partial class QuorumNode
         }
     }
 
-    /// <summary>Starts a node: opens its data directory, listens to its peers and takes part in the cluster.</summary>
+    /// <summary>Starts a node, which opens its data directory, listens for peers and participates in the cluster.</summary>
     /// <param name="options">The node's settings.</param>
-    /// <param name="configure">Adds processors, or null.</param>
+    /// <param name="configure">An optional callback that registers processors.</param>
     /// <param name="loggers">The logger factory, or null.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running node.</returns>
     /// <exception cref="IOException">
-    /// The peer port is in use. Or the data directory is locked, damaged or belongs to another node. Or the log needs a processor that was
-    /// not added.
+    /// The peer port is in use; a role script cannot be run; the data directory is locked, is damaged or belongs to another node;
+    /// or the log requires a processor that was not added.
     /// </exception>
     public static Task<QuorumNode> StartAsync(
-        NodeOptions options, Action<QuorumBuilder>? configure = null, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
+        NodeOptions options, Action<QuorumBuilder>? configure = null, ILoggerFactory? loggers = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         var builder = new QuorumBuilder();
@@ -60,28 +61,29 @@ public sealed partial class QuorumNode
         return StartAsync(options, builder, loggers ?? NullLoggerFactory.Instance, cancellationToken);
     }
 
-    /// <summary>Starts a cluster of one node for development and tests. It opens no ports. When this method returns, the node leads.</summary>
-    /// <remarks><see cref="LocalCluster"/> starts several nodes in one process.</remarks>
-    /// <param name="configure">Adds processors, or null.</param>
+    /// <summary>Starts a single-node cluster for development and tests, and waits until the node is the leader.</summary>
+    /// <remarks>The node opens no ports. To start several nodes in one process, use <see cref="LocalCluster"/>.</remarks>
+    /// <param name="configure">An optional callback that registers processors.</param>
     /// <param name="dataDirectory">The directory for the data, or null to store everything in memory.</param>
     /// <param name="loggers">The logger factory, or null.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running node.</returns>
-    /// <exception cref="IOException">The data directory cannot be used, is in use, or was made by other nodes.</exception>
+    /// <exception cref="IOException">The data directory cannot be used, is in use, or belongs to other nodes.</exception>
     public static async Task<QuorumNode> StartLocalAsync(
-        Action<QuorumBuilder>? configure = null, string? dataDirectory = null, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
+        Action<QuorumBuilder>? configure = null, string? dataDirectory = null, ILoggerFactory? loggers = null,
+        CancellationToken cancellationToken = default)
     {
         var cluster = await LocalCluster.StartAsync(1, configure, dataDirectory, loggers, cancellationToken).ConfigureAwait(false);
         return cluster.Nodes[0];
     }
 
-    /// <summary>Returns the current role of this node, and the new one whenever the role, the term or the leader changes.</summary>
+    /// <summary>Yields this node's current role, and then a new value whenever the role, the term or the leader changes.</summary>
     /// <remarks>
-    /// A slow reader can miss changes in between, but never the latest one. The sequence ends when the node stops. The node is then no
-    /// longer the leader.
+    /// A slow reader can miss intermediate changes, but never the latest one. The sequence ends when the node stops, so treat its
+    /// end as a loss of leadership.
     /// </remarks>
     /// <param name="cancellationToken">Ends the sequence early.</param>
-    /// <returns>The current role, and each later one.</returns>
+    /// <returns>The current role, followed by its updates.</returns>
     public async IAsyncEnumerable<NodeRole> RoleChanges([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         // The channel only signals that something has changed. The reader then gets the current role, which is never older than the signal.
@@ -90,7 +92,8 @@ public sealed partial class QuorumNode
         _roleSignals += Signal;
         using var stopped = new CancellationTokenSource();
         _ = _ended.Task.ContinueWith(
-            static (_, writer) => ((ChannelWriter<bool>)writer!).TryComplete(), signal.Writer, stopped.Token, TaskContinuationOptions.None, TaskScheduler.Default);
+            static (_, writer) => ((ChannelWriter<bool>)writer!).TryComplete(),
+            signal.Writer, stopped.Token, TaskContinuationOptions.None, TaskScheduler.Default);
         try
         {
             NodeRole? last = null;
@@ -116,17 +119,17 @@ public sealed partial class QuorumNode
 
     /// <summary>Runs work only while this node is the leader.</summary>
     /// <remarks>
-    /// The work starts two election timeouts after this node has become the leader, because an earlier leader without connections cancels
-    /// its own work within this time. The next start waits until the previous work has ended. Only work that ignores its token, or a
-    /// process that was paused, can overlap with the work of the next leader. The term protects other systems from such work
-    /// (docs/guides/run-a-job-on-one-node.md).
+    /// The work starts two election timeouts after this node becomes the leader, which gives a partitioned former leader time to
+    /// cancel its own work. A new run waits for this node's previous run to complete. Work can overlap with the next leader's only
+    /// if it ignores its token or its process was paused. Use the term as a fencing token to protect external systems in those
+    /// cases (docs/guides/run-a-job-on-one-node.md).
     /// </remarks>
     /// <param name="work">
-    /// The work. It gets the role of the node, with its term. If it ends early, it does not start again in the same term.
+    /// The work to run. It receives the node's role, including the term. If it completes, it does not run again in the same term.
     /// </param>
-    /// <param name="cancellationToken">Cancels the current work and all later starts.</param>
+    /// <param name="cancellationToken">Cancels the current run and prevents later runs.</param>
     /// <returns>
-    /// A task that completes when the work has ended, after the node has stopped or the token was cancelled. It fails if the work fails.
+    /// A task that completes when the node stops or the token is cancelled, once the work has finished. It faults if the work throws.
     /// </returns>
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken = default)
     {
@@ -134,7 +137,7 @@ public sealed partial class QuorumNode
         return new LeaderWork(work, DelayOfWork, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
 
-    /// <summary>The time in which an earlier leader without connections notices that it has lost its leadership.</summary>
+    /// <summary>How long a partitioned former leader can take to notice that it has lost leadership.</summary>
     private TimeSpan DelayOfWork() => Members.Count > 1 ? _options.Election.Timeout * 2 : TimeSpan.Zero;
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();

@@ -5,7 +5,7 @@ using ActorQuorum.Runtime;
 
 namespace ActorQuorum;
 
-/// <content>Requests, with or without batches.</content>
+/// <content>Commands and queries, with individual or batched completion.</content>
 public sealed partial class QuorumNode : IBatchedNode
 {
     private readonly AnswerBatches _batches = new();
@@ -15,16 +15,19 @@ public sealed partial class QuorumNode : IBatchedNode
         ProposeAsync(command, null, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
+    public Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         QueryAsync(query, consistency, null, cancellationToken);
 
     Task<CommandResult> IBatchedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         ProposeAsync(command, _batches, cancellationToken);
 
-    Task<CommandResult> IBatchedNode.QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    Task<CommandResult> IBatchedNode.QueryInBatchAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         QueryAsync(query, consistency, _batches, cancellationToken);
 
-    private async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
+    private async Task<CommandResult> ProposeAsync(
+        ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
         using var place = Enter(command, cancellationToken);
         using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, batches, cancellationToken);

@@ -6,7 +6,7 @@ using ActorQuorum.Runtime;
 
 namespace ActorQuorum;
 
-/// <content>The members that only the server for clients uses.</content>
+/// <content>Capabilities used only by the client-facing server.</content>
 public sealed partial class QuorumNode : IBudgetedNode, IStoredNode, ISnapshotNode, IWatchedNode
 {
     MemoryBudget IBudgetedNode.Memory => _services.Memory;

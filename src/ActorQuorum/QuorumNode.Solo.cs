@@ -9,10 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <content>
-/// Restarts the node in the same process with changed data. The current instance ends, its data directory is changed, and the next instance
-/// starts.
-/// </content>
+/// <content>Solo, reset and repair. Each stops the current instance, changes the data directory and starts a new instance.</content>
 public sealed partial class QuorumNode : ISoloNode
 {
     private const int PortAttempts = 50;
@@ -22,59 +19,62 @@ public sealed partial class QuorumNode : ISoloNode
     /// <summary>Held while one instance replaces another, and after the node has stopped.</summary>
     private readonly SemaphoreSlim _restartGate = new(1, 1);
 
-    /// <summary>Turns the node into a cluster of one, without the consent of the other members.</summary>
+    /// <summary>Turns the node into a single-node cluster, without the consent of the other members.</summary>
     /// <remarks>
     /// <para>
     /// The node leaves its cluster for good. It keeps all entries of its log, and gets a new random cluster id and a higher term. Entries
     /// that the old cluster had not committed are committed in the new one.
     /// </para>
     /// <para>
-    /// The other members continue if they have a majority. They keep the node in their list of members until somebody removes it, but
-    /// receive nothing from it.
+    /// The other members continue if they still have a majority. They list the node as a member until you remove it, but receive
+    /// no messages from it.
     /// </para>
     /// <para>
-    /// A leader first hands over, for up to a second. Until the node has restarted, requests fail with <see cref="QuorumError.NoLeader"/>
-    /// and can be repeated at once. A waiting request that may have had an effect fails with <see cref="QuorumError.OutcomeUnknown"/>.
+    /// A leader first tries to hand over for up to one second. Until the node has restarted, requests fail with
+    /// <see cref="QuorumError.NoLeader"/> and can be retried immediately. A pending request that may have taken effect fails with
+    /// <see cref="QuorumError.OutcomeUnknown"/>.
     /// </para>
     /// </remarks>
-    /// <param name="cancellationToken">Cancels the operation before it changes anything. After that, it has no effect.</param>
+    /// <param name="cancellationToken">Cancels the operation, unless it has already started.</param>
     /// <returns>
     /// A task that completes when the node has restarted. The node becomes the leader about one election timeout later.
     /// <see cref="NodeStatus.ClusterId"/> is the new id.
     /// </returns>
     /// <exception cref="InvalidOperationException">
-    /// The node stores nothing on disk, has no entries yet, or runs in an actor system of Akka.NET. It continues unchanged.
+    /// The node uses in-memory storage or has no log entries yet. It keeps running unchanged.
     /// </exception>
-    /// <exception cref="QuorumException">The node is stopping, or is already being made solo or reset.</exception>
+    /// <exception cref="QuorumException">The node is stopping, or another solo or reset operation is in progress.</exception>
     /// <exception cref="IOException">
-    /// The data directory could not be changed. The node continues with the content of the directory, which is the old or the new one, as
-    /// its status shows. If the node cannot start again either, <see cref="IQuorumNode.Completion"/> fails with the same exception.
+    /// The data directory could not be changed. The node restarts with either the old or the new data, and its status shows which.
+    /// If the restart also fails, <see cref="IQuorumNode.Completion"/> faults with the same exception.
     /// </exception>
-    public Task SoloAsync(CancellationToken cancellationToken = default) => RestartAsync(ShutdownReason.Solo, ValidateSolo, MakeSolo, cancellationToken);
+    public Task SoloAsync(CancellationToken cancellationToken = default) =>
+        RestartAsync(ShutdownReason.Solo, ValidateSolo, MakeSolo, cancellationToken);
 
-    /// <summary>Deletes the log, term, vote, snapshots and data of a node that is a cluster of one.</summary>
+    /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>
     /// <remarks>
-    /// The node restarts empty, with its old name and a new incarnation. It belongs to its configured cluster, follows its leader, and can
-    /// vote once that cluster has accepted it. It never founds a cluster. Waiting and new requests end as for <see cref="SoloAsync"/>.
+    /// The node restarts empty, with its old name and a new incarnation. It rejoins its configured cluster as a follower, and can
+    /// vote once that cluster has accepted it. It never forms a new cluster. Requests fail as described for <see cref="SoloAsync"/>.
     /// </remarks>
-    /// <param name="cancellationToken">Cancels the operation before it changes anything. After that, it has no effect.</param>
+    /// <param name="cancellationToken">Cancels the operation, unless it has already started.</param>
     /// <returns>A task that completes when the node has restarted.</returns>
     /// <exception cref="InvalidOperationException">
-    /// The cluster has other members, which rely on the votes and entries of this node: stop it, and use <c>aq reset</c>. Or the node
-    /// stores nothing on disk: restart it instead. Or it runs in an actor system of Akka.NET. It continues unchanged.
+    /// The cluster has other members, which rely on this node's votes and entries (stop the node and use <c>aq reset</c> instead),
+    /// or the node uses in-memory storage (restart it instead). In both cases, the node keeps running unchanged.
     /// </exception>
-    /// <exception cref="QuorumException">The node is stopping, or is already being made solo or reset.</exception>
-    /// <exception cref="IOException">As for <see cref="SoloAsync"/>.</exception>
-    public Task ResetAsync(CancellationToken cancellationToken = default) => RestartAsync(ShutdownReason.Reset, ValidateReset, Forget, cancellationToken);
+    /// <exception cref="QuorumException">The node is stopping, or another solo or reset operation is in progress.</exception>
+    /// <exception cref="IOException">The data directory could not be changed. See <see cref="SoloAsync"/>.</exception>
+    public Task ResetAsync(CancellationToken cancellationToken = default) =>
+        RestartAsync(ShutdownReason.Reset, ValidateReset, Forget, cancellationToken);
 
-    /// <summary>Deletes a damaged state. The node then gets the state of the leader.</summary>
+    /// <summary>Deletes this node's damaged state, so that it receives the leader's state.</summary>
     internal async Task RepairAsync()
     {
         try
         {
             await RestartAsync(ShutdownReason.Reset, static () => null, Repair, CancellationToken.None).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Nobody waits for this. The next check of the members finds the damage again.
+#pragma warning disable CA1031 // This task is never awaited. The next state check detects the damage again.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -90,7 +90,9 @@ public sealed partial class QuorumNode : ISoloNode
                 + "Save a snapshot (aq snapshot save), and restore it into the data directory of a node with storage = disk.";
         }
 
-        return Status.LastIndex > 0 ? null : $"{_options.Name} has no log entries yet. Start a new node with its own configuration instead.";
+        return Status.LastIndex > 0
+            ? null
+            : $"{_options.Name} has no log entries yet. Start a new node with its own configuration instead.";
     }
 
     private string? ValidateReset()
@@ -98,11 +100,14 @@ public sealed partial class QuorumNode : ISoloNode
         var others = Members.Where(member => member.Id != Status.Self.Id).Select(member => member.Name).ToArray();
         if (others.Length > 0)
         {
-            return $"{_options.Name} shares its cluster with other members ({string.Join(", ", others)}), which rely on its votes and entries. "
+            return $"{_options.Name} shares its cluster with other members ({string.Join(", ", others)}), "
+                + "which rely on its votes and entries. "
                 + "Stop the node and run aq reset, or make it a cluster of one first (solo).";
         }
 
-        return _options.Storage == StorageKind.Memory ? $"{_options.Name} stores nothing on disk (storage = memory). Restart it instead." : null;
+        return _options.Storage == StorageKind.Memory
+            ? $"{_options.Name} stores nothing on disk (storage = memory). Restart it instead."
+            : null;
     }
 
     private void MakeSolo(OfflineNodeStore stopped)
@@ -110,7 +115,8 @@ public sealed partial class QuorumNode : ISoloNode
         var (before, held) = (stopped.Identity.ClusterId, stopped.Read());
         var identity = stopped.MakeSolo(held, NewIncarnation, NewId, _services.Time.GetUtcNow());
         _services.Logger.LogWarning(
-            "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. It keeps its entries up to {Index}, and continues in term {Term} or later",
+            "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
+            + "It keeps its entries up to {Index}, and continues in term {Term} or later",
             _options.Name, before, identity.ClusterId, held.LastIndex, Math.Max(held.Term, held.LastTerm) + 1);
     }
 
@@ -120,7 +126,8 @@ public sealed partial class QuorumNode : ISoloNode
         stopped.Reset(NewIncarnation);
         _services.Tally.ForgetLog();
         _services.Logger.LogWarning(
-            "{Node} was reset: its data of cluster {Before:x16} is deleted. It belongs to cluster {Cluster:x16} again, and cannot vote until that cluster accepts its new data directory",
+            "{Node} was reset: its data from cluster {Before:x16} has been deleted. "
+            + "It belongs to cluster {Cluster:x16} again, and cannot vote until that cluster accepts its new data directory",
             _options.Name, before, stopped.Identity.ConfiguredAs);
     }
 
@@ -129,22 +136,21 @@ public sealed partial class QuorumNode : ISoloNode
         stopped.Repair(NewIncarnation);
         _services.Tally.ForgetLog();
         _services.Logger.LogWarning(
-            "{Node} deleted its damaged state. It cannot vote until cluster {Cluster:x16} accepts its new data directory", _options.Name, stopped.Identity.ClusterId);
+            "{Node} deleted its damaged state. It cannot vote until cluster {Cluster:x16} accepts its new data directory",
+            _options.Name, stopped.Identity.ClusterId);
     }
 
     private ulong NewIncarnation() => NewIncarnation(_services.Time);
 
-    /// <summary>
-    /// Ends the current instance, changes its data directory, and starts the next instance. The next instance starts even if the change
-    /// failed.
-    /// </summary>
-    private async Task RestartAsync(ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken)
+    /// <summary>Stops the current instance and changes its data directory. Starts a new instance even if the change failed.</summary>
+    private async Task RestartAsync(
+        ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken)
     {
         ProcessorRun.RefuseWithin();
         cancellationToken.ThrowIfCancellationRequested();
         if (IsStopping) throw Refused(QuorumError.Stopped, "the node is stopping");
         if (!await _restartGate.WaitAsync(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
-            throw Refused(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; repeat the request later");
+            throw Refused(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; retry later");
         try
         {
             if (validate() is { } why) throw new InvalidOperationException(why);
@@ -176,12 +182,13 @@ public sealed partial class QuorumNode : ISoloNode
         await instance.EndAsync(reason).ConfigureAwait(false);
         if (instance.Completion.Exception?.InnerException is not { } cause) return;
         instance.MarkAsLast();
-        throw new QuorumException(QuorumError.Stopped, $"the node failed before the restart, and its data is unchanged: {cause.Message}", cause);
+        throw new QuorumException(
+            QuorumError.Stopped, $"the node failed before the restart, and its data is unchanged: {cause.Message}", cause);
     }
 
     private Exception? FailureOf(Action<OfflineNodeStore> work)
     {
-        // Without a disk, the next instance starts empty, as a reset one.
+        // With in-memory storage, the next instance starts empty anyway, as if it had been reset.
         if (_options.Storage == StorageKind.Memory) return null;
         try
         {
@@ -202,14 +209,15 @@ public sealed partial class QuorumNode : ISoloNode
         if (IsStopping)
         {
             _instance.MarkAsLast();
-            throw new QuorumException(QuorumError.Stopped, "the node was stopped during the restart; its data directory has the old or the new data", failure);
+            throw new QuorumException(
+                QuorumError.Stopped, "the node was stopped during the restart; its data directory has the old or the new data", failure);
         }
 
         try
         {
             await StartNextInstanceAsync().ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // If the node cannot start, any exception ends it for good.
+#pragma warning disable CA1031 // Any exception during the restart stops the node permanently.
         catch (Exception cause)
 #pragma warning restore CA1031
         {
@@ -217,20 +225,20 @@ public sealed partial class QuorumNode : ISoloNode
             var reason = failure is null ? cause.Message : $"{failure.Message} {cause.Message}";
             var lastWord = new IOException($"{_options.Name} could not restart: {reason}", failure ?? cause);
 
-            // Not awaited, because the stop waits for this method.
+            // Awaiting this would deadlock, because stopping waits for this method to return.
             _ = FailAsync(lastWord);
             throw lastWord;
         }
 
         if (failure is null) return;
-        var problem = $"could not finish the change. Its status shows whether it continues with the old data or the new data: {failure.Message}";
+        var problem = "could not finish the change. "
+            + $"Its status shows whether it continues with the old data or the new data: {failure.Message}";
         _services.Logger.LogError(failure, "{Node} {Problem}", _options.Name, problem);
         throw new IOException($"{_options.Name} {problem}", failure);
     }
 
     /// <summary>
-    /// Retries if the port is in use. While the node does not listen, the operating system can briefly give the port to an outgoing
-    /// connection.
+    /// Retries if the port is in use. While the node is not listening, the OS may briefly assign the port to an outgoing connection.
     /// </summary>
     private async Task StartNextInstanceAsync()
     {
@@ -241,7 +249,8 @@ public sealed partial class QuorumNode : ISoloNode
                 await StartInstanceAsync(CancellationToken.None).ConfigureAwait(false);
                 return;
             }
-            catch (IOException busy) when (busy.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } && attempt < PortAttempts)
+            catch (IOException busy) when (
+                busy.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } && attempt < PortAttempts)
             {
                 await Task.Delay(s_portPause, _services.Time).ConfigureAwait(false);
             }

@@ -47,15 +47,6 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 
-    /// <summary>Opens a node's data directory, connects to its peers, and starts to take part in the cluster.</summary>
-    /// <param name="options">The node's settings.</param>
-    /// <param name="loggers">The logger factory.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
-    /// <returns>The running node.</returns>
-    /// <exception cref="IOException">
-    /// The peer port is in use, or a role script cannot be run. The data directory is locked or damaged, or belongs to another node. The log
-    /// needs a processor that was not added.
-    /// </exception>
     internal static Task<QuorumNode> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -66,7 +57,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
         RefuseConstant(options);
-        var roles = RoleScripts.Of(options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
+        var roles = RoleScripts.Of(
+            options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles);
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
         var node = new QuorumNode(services);
@@ -86,7 +78,6 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
     Task<NodeInspection> IInspectableNode.InspectAsync(CancellationToken cancellationToken) => InspectAsync(cancellationToken);
 
-    /// <inheritdoc/>
     Task<ClusterSurvey> ISurveyNode.SurveyAsync(CancellationToken cancellationToken) => _instance.SurveyAsync(cancellationToken);
 
     /// <inheritdoc cref="IInspectableNode.InspectAsync"/>
@@ -100,8 +91,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     Task<bool> ITransferNode.HandOverAsync(MemberId successor, TimeSpan timeout) => _instance.HandOverAsync(timeout, successor);
 
     /// <summary>
-    /// Stops the node. It refuses new requests, answers the waiting ones, and closes the log. If it was the leader, its script
-    /// <c>roles.on-follower</c> runs to completion.
+    /// Stops the node, which refuses new requests, fails the pending ones and closes its log. If the node was the leader, its
+    /// <c>roles.on-follower</c> script runs to completion.
     /// </summary>
     /// <returns>A task that completes when everything is closed.</returns>
     public Task StopAsync()
@@ -116,7 +107,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     public void Dispose() => Task.Run(StopAsync).GetAwaiter().GetResult();
 
     /// <summary>
-    /// Returns an incarnation that is higher than all earlier ones of the member. It distinguishes a new data directory from a lost one.
+    /// Returns an incarnation higher than any that the member had before. It distinguishes a new data directory from a lost one.
     /// </summary>
     internal static ulong NewIncarnation(TimeProvider time)
     {
@@ -136,12 +127,12 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         }
     }
 
-    /// <summary>Admits a request, or throws.</summary>
     private Admission.Place Enter(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         ProcessorRun.RefuseWithin();
         if (payload.Length > _options.Limits.RequestSizeBytes)
-            throw Refused(QuorumError.TooLarge, $"a request of {payload.Length} bytes is over the limit of {_options.Limits.RequestSizeBytes}");
+            throw Refused(
+                QuorumError.TooLarge, $"a request of {payload.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
         cancellationToken.ThrowIfCancellationRequested();
         return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
     }
@@ -154,11 +145,11 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
     private async Task Stop()
     {
-        // If the instance is being replaced, wait until this is done. No further instance is started then.
+        // Wait for any restart in progress. The gate is never released, so no new instance can start.
         await _restartGate.WaitAsync().ConfigureAwait(false);
         var instance = _instance;
 
-        // This node no longer leads. Role scripts and readers of role changes must end while the instance closes.
+        // Give up leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
         _ended.TrySetResult();
         instance.BeginToEnd(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
@@ -175,7 +166,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     private async Task StartInstanceAsync(CancellationToken cancellationToken)
     {
         var instance = await NodeInstance.StartAsync(
-            _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None), isNext: _instance is not null, cancellationToken).ConfigureAwait(false);
+            _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
+            isNext: _instance is not null, cancellationToken).ConfigureAwait(false);
         _instance = instance;
         _ = WatchAsync(instance);
 
@@ -183,7 +175,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         NotifyRoleReaders();
     }
 
-    /// <summary>Stops the node if its instance fails. <see cref="Completion"/> then has the cause.</summary>
+    /// <summary>Stops the node and faults <see cref="Completion"/> if the instance fails.</summary>
     private async Task WatchAsync(NodeInstance instance)
     {
         try

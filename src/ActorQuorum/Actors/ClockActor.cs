@@ -6,7 +6,6 @@ namespace ActorQuorum.Actors;
 
 internal enum ClockMessage
 {
-    /// <summary>The host's timer has fired.</summary>
     TimerFired,
 
     ElectionTicked,

@@ -21,7 +21,7 @@ internal sealed class ElectionActor(
     private CoreStatus _status = CoreStatus.Of(core);
     private bool _hasSnapshotArrived;
 
-    /// <summary>The indexes of entries whose results callers of this node wait for.</summary>
+    /// <summary>The indexes of the entries for which a caller on this node is awaiting a result.</summary>
     private readonly HashSet<long> _awaitedIndexes = [];
 
     protected override void Handle(object message)
@@ -42,7 +42,7 @@ internal sealed class ElectionActor(
         var effects = core.EndTurn();
         log.Sent(effects);
 
-        // The leader's disk works in parallel with the followers' disks. Only messages that depend on the disk wait for it.
+        // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
         if (effects.Persist is { } persist) context.Storage.Tell(new PersistWork(persist));
         Apply(effects);
@@ -85,7 +85,7 @@ internal sealed class ElectionActor(
         peer?.Count(wasSent);
     }
 
-    /// <summary>Voters can have died since they answered the check.</summary>
+    /// <summary>Checks again that all voters are reachable, because a voter may have crashed since it reported its hash.</summary>
     private void Repair(RepairMember repair)
     {
         if (core.HearsAllVoters(context.Now)) peers.Send(repair.Member, new DigestMismatch(repair.Check));
@@ -124,7 +124,7 @@ internal sealed class ElectionActor(
         context.Snapshots.Tell(new SnapshotDecided(effects.InstallSnapshot));
     }
 
-    /// <summary>Ends a transfer that the core no longer waits for: the node lost its leadership, or the follower caught up or is gone.</summary>
+    /// <summary>Cancels a transfer if this node lost leadership, or if the follower caught up or was removed.</summary>
     private bool Withdraw(MemberId to)
     {
         foreach (var follower in core.Followers)
@@ -142,7 +142,8 @@ internal sealed class ElectionActor(
             || effects.Reads.Count > 0 || effects.RoleChanges.Count > 0;
         if (!isNews) return;
         _status = status;
-        context.Node.Tell(new ElectionTurn([.. effects.Accepted], [.. effects.Refused], [.. effects.Reads], [.. effects.RoleChanges], status)
+        context.Node.Tell(new ElectionTurn(
+            [.. effects.Accepted], [.. effects.Refused], [.. effects.Reads], [.. effects.RoleChanges], status)
         {
             Membership = membership,
         });

@@ -9,15 +9,15 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Collects debug information. It passes from actor to actor, and each adds its own state. The last one answers. No state is shared, and
-/// there is no cost without a request.
+/// Collects debug information. The object is passed from actor to actor: each adds its own state, and the last one reports the
+/// result. This needs no shared state and costs nothing until an inspection is requested.
 /// </summary>
 internal sealed class Inspection(NodeContext context, NodeView view, IPeers peers, Action<NodeInspection> answer)
 {
     private readonly List<QueueLength> _queues = [];
     private NodeInspection? _seen;
 
-    /// <summary>Adds the mailbox sizes, before this inspection sends messages itself.</summary>
+    /// <summary>Records the mailbox sizes first, so that they do not include the inspection's own messages.</summary>
     public void Begin()
     {
         foreach (var (actor, waiting) in context.Mailboxes) _queues.Add(new($"mailbox {actor}", waiting, null));
@@ -56,7 +56,7 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
         context.Storage.Tell(new InspectStorage(this));
     }
 
-    /// <summary>Adds the state of the StorageActor, which is the last.</summary>
+    /// <summary>Adds the StorageActor's state and completes the inspection.</summary>
     public void AddStorage(int gathering, int writing, int waitingReads)
     {
         _queues.Add(new("disk gathering", gathering, null));
@@ -66,11 +66,8 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
     }
 }
 
-/// <summary>Asks the NodeActor for debug information.</summary>
 internal sealed record InspectNode(Inspection Inspection) : NodeMessage;
 
-/// <summary>Asks the ElectionActor for debug information. The core never sees this message.</summary>
 internal sealed record InspectElection(Inspection Inspection);
 
-/// <summary>Asks the StorageActor for debug information.</summary>
 internal sealed record InspectStorage(Inspection Inspection) : StorageMessage;

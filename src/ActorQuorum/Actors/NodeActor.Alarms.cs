@@ -10,8 +10,8 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <content>
-/// Alarms that the cluster raises and clears by itself. A member without space tells the leader once a second, and the leader refuses puts as
-/// long as it hears this. A member that was stopped is therefore forgotten soon, and a cluster with enough space sends nothing.
+/// Raises and clears alarms automatically. A member that is low on space reports this once a second, and the leader refuses puts
+/// while the reports keep arriving. A stopped member's alarm therefore clears quickly, and a healthy cluster sends no reports.
 /// </content>
 internal sealed partial class NodeActor
 {
@@ -55,7 +55,7 @@ internal sealed partial class NodeActor
         if (context.Now < _nextReport) return;
         _nextReport = context.Now + s_reportPeriod;
 
-        // Memory can be short for a moment until a compaction frees some.
+        // Ignore a brief memory shortage, because a compaction may resolve it.
         var isShort = IsMemoryShort && !IsFreeingMemory;
         if (view.DiskSpace != DiskSpace.Enough || (isShort && _wasShort)) ReportShortage();
         else _shortages.Remove(self);
@@ -74,7 +74,7 @@ internal sealed partial class NodeActor
         if (IsLeading) _shortages[member] = context.Now;
     }
 
-    /// <summary>Proposes the next difference between the reports and the alarms in the state.</summary>
+    /// <summary>Proposes the next change needed to bring the stored alarms in line with the members' reports.</summary>
     private void UpdateAlarms()
     {
         if (!IsLeading || Alarms is null) return;
@@ -88,7 +88,10 @@ internal sealed partial class NodeActor
             return;
         }
 
-        var known = Alarms().Raised.Where(alarm => alarm.Type == AlarmType.Nospace).Select(alarm => new MemberId(alarm.MemberId)).ToHashSet();
+        var known = Alarms().Raised
+            .Where(alarm => alarm.Type == AlarmType.Nospace)
+            .Select(alarm => new MemberId(alarm.MemberId))
+            .ToHashSet();
         foreach (var member in _shortages.Keys.Where(member => !known.Contains(member)))
         {
             AlarmLog?.Raised(member);
@@ -96,7 +99,7 @@ internal sealed partial class NodeActor
             return;
         }
 
-        // A new leader has not heard the others yet.
+        // A new leader gives the other members time to report before it clears their alarms.
         var hasHeardOthers = context.Now - _ledSince > s_reportLasts;
         foreach (var member in known.Where(member => !_shortages.ContainsKey(member) && (hasHeardOthers || member == self)))
         {

@@ -10,15 +10,15 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <content>
-/// Finds damaged states. The leader regularly asks all voters for a hash of their state at the same revision. A voter that differs from the
-/// majority deletes its state and gets a snapshot from the leader.
+/// Detects state corruption. The leader periodically asks all voters for a hash of their state at the same revision. A voter
+/// that differs from the majority deletes its state and receives a snapshot from the leader.
 /// </content>
 internal sealed partial class NodeActor
 {
-    /// <summary>Identifies the check among the requests that wait for a view.</summary>
+    /// <summary>The reserved request id under which a check asks for a view of the state.</summary>
     private const long CheckViewId = long.MinValue;
 
-    /// <summary>Checks are this much more frequent while there is an alarm for damage.</summary>
+    /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
     private const int AlarmedChecks = 10;
 
     private const int ChecksPerTermBits = 20;
@@ -30,7 +30,7 @@ internal sealed partial class NodeActor
     private (MemberId From, DigestRequest Wanted)? _digestRequest;
     private long _answeredDigest;
 
-    /// <summary>How often the leader compares the members' states. Null: never.</summary>
+    /// <summary>How often the leader compares the members' states. Null disables the check.</summary>
     public TimeSpan? CheckInterval { get; init; }
 
     /// <summary>Returns the version of the users and roles.</summary>
@@ -57,7 +57,7 @@ internal sealed partial class NodeActor
             Conclude(check);
         }
 
-        // Asked each time, because a new leader may apply an alarm later.
+        // Read the alarms on every pass, because a new leader may not have applied them yet.
         var passed = context.Now - _lastCheck;
         if (passed < interval / AlarmedChecks) return;
         var isAlarmed = AlarmedMembers().Any();
@@ -65,7 +65,7 @@ internal sealed partial class NodeActor
         _lastCheck = context.Now;
         MemberId[] voters = [.. _membership.Members.Where(member => !member.IsLearner).Select(member => member.Id)];
 
-        // A single voter always agrees with itself. This clears alarms from the time when there were more voters.
+        // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
         if (voters.Length < 2 && !isAlarmed) return;
         var number = (view.Core.Term << ChecksPerTermBits) + ++_checks;
         var wanted = new DigestRequest(number, tally.AppliedIndex, tally.Revision, tally.CompactedRevision, AuthVersion());
@@ -90,7 +90,7 @@ internal sealed partial class NodeActor
         var (from, wanted) = asked;
         _digestRequest = null;
 
-        // Below the compacted revision, versions can be missing on some members only.
+        // Below the compacted revision, members can differ in which versions they still hold.
         var isReadable = wanted.Revision >= wanted.Compacted;
         if (isReadable && state is KeyValueView keys && keys.Revision >= wanted.Revision && keys.Compacted == wanted.Compacted
             && keys.Auth.Version == wanted.AuthVersion && view.Core.CanVote)
@@ -118,7 +118,7 @@ internal sealed partial class NodeActor
         _haveDiffered = verdict.IsOpen || !verdict.Damaged.IsEmpty;
         if (!verdict.Agreeing.IsEmpty)
         {
-            // This also ends the alarms of removed members.
+            // This also clears the alarms of removed members.
             foreach (var member in AlarmedMembers())
                 if (verdict.Agreeing.Contains(member) || !_membership.IsVoter(member))
                     ChangeCorruptAlarm(member, isActive: false);
@@ -138,13 +138,13 @@ internal sealed partial class NodeActor
 
         if (verdict.Damaged.Contains(self))
         {
-            // A damaged leader must not send its state to others. It raises the alarm first, so that the next leader checks again soon.
+            // A damaged leader must not spread its state, so it hands over. It waits until its own alarm is raised, because the
+            // alarm makes the next leader check again soon.
             if (AlarmedMembers().Contains(self)) context.Election.Tell(new HandOver(verdict.Agreeing[0]));
             return;
         }
 
-        // For Raft, the repair is the same as a lost disk. So only one member is repaired at a time, and only while all other voters are
-        // intact.
+        // To Raft, a repair is equivalent to losing a disk. Repair one member at a time, and only if every voter reported a hash.
         if (verdict is { IsComplete: true, Damaged: [var damaged, ..] }) context.Election.Tell(new RepairMember(damaged, check.Number));
     }
 
@@ -153,7 +153,7 @@ internal sealed partial class NodeActor
         if (AlarmedMembers().Contains(member) != isActive) _alarmChanges.Enqueue((isActive, AlarmType.Corrupt, member));
     }
 
-    /// <summary>The members with an alarm for damage. <see cref="MemberId.None"/> means that it is unknown which state is right.</summary>
+    /// <summary>The members with a CORRUPT alarm. <see cref="MemberId.None"/> means that the correct state is unknown.</summary>
     private IEnumerable<MemberId> AlarmedMembers() =>
         Alarms?.Invoke().Raised.Where(alarm => alarm.Type == AlarmType.Corrupt).Select(alarm => new MemberId(alarm.MemberId)) ?? [];
 

@@ -18,7 +18,7 @@ internal sealed partial class NodeActor
     private readonly LeaderCommand _compaction = new(long.MinValue);
     private TimeSpan _nextCompaction;
 
-    /// <summary>Finds old revisions. Null if they are never compacted automatically.</summary>
+    /// <summary>Null if automatic compaction is disabled.</summary>
     public CompactionSchedule? Compaction { get; init; }
 
     private void CompactInTime()

@@ -9,19 +9,19 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <content>
-/// Leases. The leader decides when they expire, and answers keep-alives. docs/state-machine.md explains why a lease never ends too early.
+/// Leases. The leader expires them and answers keep-alives. docs/state-machine.md explains why a lease never expires early.
 /// </content>
 internal sealed partial class NodeActor
 {
     private const int LeasesPerExpiry = 100;
 
-    /// <summary>The maximum number of leases that expire per tick. Per second, this is ten times as many as in etcd.</summary>
+    /// <summary>The maximum number of expiry commands per tick. This allows ten times etcd's rate of lease expirations.</summary>
     private const int ExpiriesPerTick = 10;
 
     private readonly LeaseClock _leases = new();
 
     /// <summary>
-    /// Expired leases that were sent to the core but are not in the log yet. Their ids are negative, unlike those of requests.
+    /// Expiry commands that were proposed but are not in the log yet. Their ids are negative so as not to collide with request ids.
     /// </summary>
     private readonly Dictionary<long, ImmutableArray<long>> _expiries = [];
     private long _lastExpiry;
@@ -33,7 +33,7 @@ internal sealed partial class NodeActor
         _leases.Follow(changes, context.Now);
         tally.Leases = _leases.Count;
 
-        // A keep-alive may be waiting for the end of its lease.
+        // A keep-alive may be waiting to learn whether its lease has expired.
         if (IsLeading) RouteWaiting();
     }
 
@@ -53,8 +53,8 @@ internal sealed partial class NodeActor
             if (expired.IsEmpty) continue;
             _expiries.Add(--_lastExpiry, expired);
 
-            // If the node loses its leadership in the meantime, another leader may have renewed these leases, even if this node leads again
-            // later.
+            // The decision is valid in this term only. If this node loses leadership and regains it, another leader may have
+            // renewed these leases in between.
             context.Election.Tell(new Propose(_lastExpiry, LeaseRequests.Expire(expired.AsSpan())) { OnlyInTerm = view.Core.Term });
         }
     }
@@ -70,9 +70,9 @@ internal sealed partial class NodeActor
     }
 
     /// <summary>
-    /// Renews the lease of a keep-alive before the leadership is confirmed, so that the lease does not expire in the meantime.
+    /// Applies a keep-alive before leadership is confirmed, so that the lease does not expire during the confirmation.
     /// </summary>
-    /// <returns>False if the lease is expiring. The request then waits until that is certain.</returns>
+    /// <returns>False if the lease's expiry is already proposed. The request then waits for the outcome.</returns>
     private bool PrepareLease(Request request)
     {
         if (ReadLeaseRequest(request, out var kind) is { } id && Look(kind, id, out _, out _) == LeaseState.Expiring)
@@ -85,8 +85,8 @@ internal sealed partial class NodeActor
     }
 
     /// <summary>
-    /// Answers a request about a lease. A majority has confirmed the leadership after the request arrived, and this node has applied all
-    /// entries that earlier leaders may have committed.
+    /// Answers a lease request. By now, a majority has confirmed leadership since the request arrived, and this node has applied
+    /// all entries that earlier leaders may have committed.
     /// </summary>
     private void AnswerLease(Request request)
     {
@@ -121,7 +121,6 @@ internal sealed partial class NodeActor
             ? fields.Id
             : null;
 
-    /// <summary>Renews a lease, or finds its remaining time, depending on the request.</summary>
     private LeaseState Look(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
     {
         grantedTtlSeconds = 0;

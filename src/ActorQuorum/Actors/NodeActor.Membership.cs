@@ -7,7 +7,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
-/// <content>Membership changes. They are requested like commands, and the connections follow them.</content>
+/// <content>Routes membership changes like commands, and keeps the peer connections in sync with the membership.</content>
 internal sealed partial class NodeActor
 {
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
@@ -21,7 +21,8 @@ internal sealed partial class NodeActor
     {
         if (!MembershipChange.TryDecode(request.Payload.Span, out var change))
         {
-            Fail(request, QuorumError.Refused, $"a request of {request.Payload.Length} bytes is not a valid membership change; run the same release on all nodes");
+            Fail(request, QuorumError.Refused,
+                $"a request of {request.Payload.Length} bytes is not a valid membership change; run the same release on all nodes");
             return;
         }
 
@@ -39,7 +40,7 @@ internal sealed partial class NodeActor
                 OnChangeRefused(request, refused);
     }
 
-    /// <summary>If nothing was done, the request goes to the leader or waits for one. Otherwise the refusal is the answer.</summary>
+    /// <summary>Retries the change if this node is not the leader or is not ready yet. Any other refusal fails the request.</summary>
     private void OnChangeRefused(Request request, ChangeRefused refused)
     {
         switch (refused.Refusal)
@@ -64,8 +65,8 @@ internal sealed partial class NodeActor
     };
 
     /// <summary>
-    /// Connects to all members of the latest configuration, even if it is not committed, because a new member must learn about it.
-    /// Disconnects a removed member only after its removal is committed and the core has told it.
+    /// Connects to all members of the latest configuration, committed or not, because a new member has to receive the log.
+    /// Disconnects a removed member only after the removal is committed and the core has notified the member.
     /// </summary>
     private void Follow(ConfigurationInUse configuration)
     {

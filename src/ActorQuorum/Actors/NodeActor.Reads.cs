@@ -16,7 +16,8 @@ internal sealed partial class NodeActor
     {
         if (_reads.Count == 0) return;
         var read = _reads.Count == 1 ? _reads[0] : new Request(
-            RequestKind.Query, Consistency.Linearizable, default, _reads[0].Timeout, new SharedReply([.. _reads.Select(request => request.ReplyTo)]));
+            RequestKind.Query, Consistency.Linearizable, default, _reads[0].Timeout,
+            new SharedReply([.. _reads.Select(request => request.ReplyTo)]));
         _reads.Clear();
         _pending.Add(read, context.Now);
         Route(read);

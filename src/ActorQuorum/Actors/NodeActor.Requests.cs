@@ -7,7 +7,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
-/// <content>Sends each request to this node's core, to the leader or to the state, and returns one answer.</content>
+/// <content>Routes each request to the local core, the local state machine or the leader.</content>
 internal sealed partial class NodeActor
 {
     private void Take(Request request)
@@ -40,7 +40,7 @@ internal sealed partial class NodeActor
         Route(request);
     }
 
-    /// <summary>Sends a request to where it can be answered. Without a leader, it waits for one until its deadline.</summary>
+    /// <summary>Routes a request. If there is no leader, the request waits until one is elected or the deadline passes.</summary>
     private void Route(Request request)
     {
         if (request.Kind == RequestKind.Query && request.Consistency == Consistency.Serializable)
@@ -55,11 +55,12 @@ internal sealed partial class NodeActor
         }
         else if (request.IsForwarded)
         {
-            Fail(request, QuorumError.NoLeader, "this member does not lead");
+            Fail(request, QuorumError.NoLeader, "this member is not the leader");
         }
         else if (view.IsDetached)
         {
-            Fail(request, QuorumError.NotAMember, $"{view.NameOf(self)} was removed from its cluster: send the request to a member, or add this node again");
+            Fail(request, QuorumError.NotAMember,
+                $"{view.NameOf(self)} was removed from its cluster: send the request to a member, or add this node again");
         }
         else if (view.Core.Leader.IsNone || !_outbox.Send(view.Core.Leader, ForwardOf(request)))
         {
@@ -91,7 +92,9 @@ internal sealed partial class NodeActor
         if (!CanLog(request) || (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;
         if (request.Kind == RequestKind.Command) tally.Proposals++;
         request.Stage = RequestStage.InCore;
-        context.Election.Tell(request.Kind == RequestKind.Command ? new Propose(request.Id, request.Payload) : new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
+        context.Election.Tell(request.Kind == RequestKind.Command
+            ? new Propose(request.Id, request.Payload)
+            : new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
     }
 
     private Forward ForwardOf(Request request) =>
@@ -107,12 +110,15 @@ internal sealed partial class NodeActor
             return;
         }
 
-        if (refused.IsOverloaded) Fail(request, QuorumError.Overloaded, "overloaded: the leader waits for a majority to store earlier entries; repeat the request later");
-        else PutBack(request);
+        if (refused.IsOverloaded)
+            Fail(request, QuorumError.Overloaded,
+                "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
+        else
+            PutBack(request);
     }
 
     /// <summary>
-    /// Handles a request for which nothing was done. It waits for the next leader, or returns to the follower that forwarded it.
+    /// Retries a request that had no effect. A local request waits for the next leader, and a forwarded one goes back to its sender.
     /// </summary>
     private void PutBack(Request request)
     {
@@ -127,7 +133,7 @@ internal sealed partial class NodeActor
 
     private void OnCommandsApplied(ImmutableArray<AppliedCommand> commands)
     {
-        // A replaced entry can never be committed (log matching). Its command was certainly not applied, so it can be repeated.
+        // A replaced entry can never be committed (log matching), so its command was not applied and is safe to retry.
         foreach (var request in _pending.Applied(commands, tally.ProposalSeconds, context.Now)) PutBack(request);
         if (tally.SurplusRevision > 0) ProposeCompaction(tally.SurplusRevision);
         if (!view.Core.Leader.IsNone) RouteWaiting();
@@ -137,8 +143,10 @@ internal sealed partial class NodeActor
     {
         tally.ReceivedForwarded++;
         var reply = new ReplyToPeer(_outbox, from, forward);
-        if (_pending.IsFull) reply.Fail(QuorumError.Overloaded, $"overloaded: {_pending.Count} requests wait on the leader; repeat the request later");
-        else Take(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
+        if (_pending.IsFull)
+            reply.Fail(QuorumError.Overloaded, $"overloaded: {_pending.Count} requests are pending on the leader; retry later");
+        else
+            Take(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
     }
 
     private void OnForwardReply(MemberId from, ForwardReply reply)
@@ -155,7 +163,7 @@ internal sealed partial class NodeActor
         }
         else if (reply.Error is QuorumError.NoLeader or QuorumError.Stopped)
         {
-            // The leader did nothing for the request.
+            // The request had no effect, so it is safe to retry.
             _pending.Wait(request);
         }
         else
@@ -165,7 +173,7 @@ internal sealed partial class NodeActor
     }
 
     /// <summary>
-    /// Handles a lost connection. Unanswered requests may have arrived: queries are repeated, and the outcome of commands is unknown.
+    /// Unanswered requests may have reached the peer, so only queries are retried. Commands fail with an unknown outcome.
     /// </summary>
     private void OnPeerLost(MemberId peer)
     {
@@ -175,8 +183,11 @@ internal sealed partial class NodeActor
         foreach (var request in _pending.Forwarded())
         {
             if (request.ForwardedTo != peer) continue;
-            if (request.IsQuery) _pending.Wait(request);
-            else Fail(request, QuorumError.OutcomeUnknown, $"the connection to the leader {view.NameOf(peer)} was lost before the answer arrived");
+            if (request.IsQuery)
+                _pending.Wait(request);
+            else
+                Fail(request, QuorumError.OutcomeUnknown,
+                    $"the connection to the leader {view.NameOf(peer)} was lost before the answer arrived");
         }
     }
 
@@ -188,13 +199,17 @@ internal sealed partial class NodeActor
         else if (request is { Stage: RequestStage.Waiting, Kind: RequestKind.Command } && IsLeading && ValidateSpace(request) is { } why)
             Fail(request, QuorumError.NoSpace, why);
         else if (request.Stage == RequestStage.Waiting && !view.Core.Leader.IsNone && view.Core.Leader != self)
-            Fail(request, QuorumError.LeaderUnreachable, $"the leader {view.NameOf(view.Core.Leader)} could not be reached within {timeout}; check the network between this node and the leader");
+            Fail(request, QuorumError.LeaderUnreachable,
+                $"the leader {view.NameOf(view.Core.Leader)} could not be reached within {timeout}; "
+                + "check the network between this node and the leader");
         else if (request.Stage == RequestStage.Waiting)
-            Fail(request, QuorumError.NoLeader, $"no leader could be reached within {timeout}; check that a majority of the members is running and connected");
+            Fail(request, QuorumError.NoLeader,
+                $"no leader could be reached within {timeout}; check that a majority of the members is running and connected");
         else if (request.IsQuery)
-            Fail(request, QuorumError.TimedOut, $"no answer within {timeout}; you can safely repeat the query");
+            Fail(request, QuorumError.TimedOut, $"no answer within {timeout}; you can safely retry the query");
         else
-            Fail(request, QuorumError.OutcomeUnknown, $"no answer within {timeout}; the command may or may not take effect: read the data before you repeat it");
+            Fail(request, QuorumError.OutcomeUnknown,
+                $"no answer within {timeout}; the command may or may not take effect: read the data before you retry");
     }
 
     private void Fail(Request request, QuorumError error, string message)

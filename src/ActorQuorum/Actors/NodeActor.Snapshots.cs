@@ -10,6 +10,7 @@ internal sealed partial class NodeActor
     private void OnStateInstalled(StateInstalled installed)
     {
         foreach (var request in _pending.LoggedUpTo(installed.Metadata.Index))
-            Fail(request, QuorumError.OutcomeUnknown, "a snapshot of the leader replaced the log entry of the command; read the data before you repeat the command");
+            Fail(request, QuorumError.OutcomeUnknown,
+                "a snapshot from the leader replaced the command's log entry; read the data before you retry");
     }
 }

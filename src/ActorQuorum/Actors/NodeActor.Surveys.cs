@@ -7,10 +7,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
-/// <content>The members' states for the web page. Every node can ask for them, also without a leader.</content>
+/// <content>Collects the status of all members for the web page. This works on any node, even without a leader.</content>
 internal sealed partial class NodeActor
 {
-    /// <summary>A page asks once a second, and waits for no more than one answer.</summary>
+    /// <summary>Each open page polls once a second and has at most one request in flight.</summary>
     private const int MaxSurveys = 16;
 
     private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromMilliseconds(300);
@@ -34,7 +34,7 @@ internal sealed partial class NodeActor
                 continue;
             }
 
-            // Each member contacts the absent ones by itself.
+            // Skip disconnected members. Reconnecting does not depend on the survey.
             var isConnected = peers.GetConnectionStatus(member.Id).IsConnected;
             var isAsked = isConnected && _surveys.Count < MaxSurveys && peers.Send(member.Id, new SummaryRequest(survey.Number));
             survey.Add(new(member, isConnected, Summary: null), isAsked);
@@ -56,7 +56,7 @@ internal sealed partial class NodeActor
 
     private NodeSummary Summarize()
     {
-        // An idle node does not measure its disk. The next summary has the new value.
+        // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Storage.Tell(MeasureSpace.Instance);
         var core = view.Core;
         return new()

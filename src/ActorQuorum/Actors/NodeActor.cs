@@ -14,8 +14,8 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Handles clients' requests. Each one goes to this node's core, to its state or to the leader, and gets exactly one answer. Also publishes
-/// changes of the role and the members.
+/// Routes client requests to the local core, the local state machine or the leader, and answers each request exactly once.
+/// Also publishes role and membership changes.
 /// </summary>
 internal sealed partial class NodeActor(
     NodeContext context, MemberId self, IPeers peers, NodeView view, RoleLog roles, PendingRequests pending, NodeTally tally, int turnLimit)
@@ -28,9 +28,7 @@ internal sealed partial class NodeActor(
 
     public required LeaderlessLog Leaderless { get; init; }
 
-    /// <summary>
-    /// Returns the reason why a command must not be logged. The function is null if the state machine accepts all commands.
-    /// </summary>
+    /// <summary>Rejects invalid commands before they reach the log. Null if the state machine accepts all commands.</summary>
     public CommandValidator? Validate { get; init; }
 
     protected override void Handle(object message)
@@ -51,7 +49,7 @@ internal sealed partial class NodeActor(
             case StateHashed hashed: OnStateHashed(hashed); break;
             case PeerLost(var peer): OnPeerLost(peer); break;
 
-            // The node can already answer this peer. The peer becomes a known member when the log names it.
+            // The node can already reply to this peer. The peer becomes a known member once it appears in the log.
             case UnknownPeerConnected: break;
             case MemberAnswered(var from): if (view.Core.Leader == self) Availability?.RecordContact(from, context.Now); break;
             case InspectNode(var inspection): inspection.AddNode(_pending); break;
@@ -102,7 +100,7 @@ internal sealed partial class NodeActor(
         if (CanGoOn(turn, before.Leader) || (view.IsDetached && turn.Membership?.Configuration is not null)) RouteWaiting();
     }
 
-    /// <summary>A former leader may never answer. Queries are repeated. Commands are not, because they may have taken effect.</summary>
+    /// <summary>A former leader may never answer. Queries are retried. Commands are not, because they may have taken effect.</summary>
     private void RetryQueries(MemberId leader)
     {
         foreach (var request in _pending.Forwarded())
@@ -119,8 +117,8 @@ internal sealed partial class NodeActor(
     }
 
     /// <summary>
-    /// Whether waiting requests can be retried now. A leader that hands over refuses them in its own core. They then wait for the next
-    /// tick, because an immediate retry would loop.
+    /// Whether waiting requests can be retried now. While a leader is handing over, its own core refuses requests. They then wait
+    /// for the next tick, because an immediate retry would loop.
     /// </summary>
     private bool CanGoOn(ElectionTurn turn, MemberId hadLeader)
     {
@@ -147,7 +145,7 @@ internal sealed partial class NodeActor(
             case SummaryRequest(var number): peers.Send(from, new SummaryReply(number, Summarize())); break;
             case SummaryReply reply: OnSummaryReply(from, reply); break;
 
-            // A message for another actor. Such a message from another node must not stop this node.
+            // Ignore messages meant for another actor. A peer must not be able to crash this node by sending one.
             default: break;
         }
     }
@@ -158,7 +156,7 @@ internal sealed partial class NodeActor(
         _outbox.Tick();
         if (context.AreSnapshotsBusy) context.Snapshots.Tell(SnapshotTick.Instance);
 
-        // While writes are refused, no batch reports the free disk space, and no command frees memory.
+        // Writes normally trigger measuring the disk and freeing memory. While they are refused, the tick has to do it.
         if (view.DiskSpace != DiskSpace.Enough || IsMemoryShort) context.Storage.Tell(CheckSpace.Instance);
         if (context.IsMarkDue) context.Storage.Tell(MarkLog.Instance);
         PartInTime();

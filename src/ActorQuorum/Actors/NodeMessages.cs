@@ -23,14 +23,13 @@ internal sealed record NodeTick : NodeMessage
 
 internal sealed record ClientRequest(Request Request) : NodeMessage;
 
-/// <summary>A client no longer waits for its request.</summary>
 internal sealed record RequestCancelled(Request Request) : NodeMessage;
 
 internal sealed record ElectionTurn(
     ImmutableArray<Accepted> Accepted, ImmutableArray<Refused> Refused, ImmutableArray<ReadReady> Reads,
     ImmutableArray<RoleChange> RoleChanges, CoreStatus Status) : NodeMessage
 {
-    /// <summary>The results for the membership. Null if there are none.</summary>
+    /// <summary>Null if the turn had no membership effects.</summary>
     public MembershipTurn? Membership { get; init; }
 }
 
@@ -41,21 +40,17 @@ internal sealed record MemberAnswered(MemberId From) : NodeMessage;
 
 internal sealed record DiskCondition(DiskSpace Space) : NodeMessage;
 
-/// <summary>Entries were applied, and callers may wait for their results.</summary>
 internal sealed record CommandsApplied(ImmutableArray<AppliedCommand> Commands) : NodeMessage;
 
 /// <summary>
-/// More entries wait to be applied. Applying continues after the current answers are sent, so that only a few answers are in memory.
+/// More entries are waiting to be applied. Applying resumes once the current results are sent, which limits their memory use.
 /// </summary>
 internal sealed record ApplyPaused : NodeMessage
 {
     public static ApplyPaused Instance { get; } = new();
 }
 
-/// <summary>An applied command, or the entry that replaced it.</summary>
-/// <param name="Index">The index of its entry.</param>
-/// <param name="Term">The term of its entry.</param>
-/// <param name="Result">The state machine's result. Null if the entry is not a command.</param>
+/// <summary>An applied command, or the entry that replaced it. The result is null if the entry is not a command.</summary>
 internal readonly record struct AppliedCommand(long Index, long Term, CommandResult? Result);
 
 /// <summary>The state machine's state at the requested index or later.</summary>
@@ -64,7 +59,7 @@ internal sealed record ViewReady(ImmutableArray<long> RequestIds, IStateView Vie
 /// <summary>A leader's snapshot replaced the state and the log entries that it covers.</summary>
 internal sealed record StateInstalled(SnapshotMetadata Metadata) : NodeMessage;
 
-/// <summary>Leases were granted or removed. It is sent before the answers of the commands that did it.</summary>
+/// <summary>Leases were granted or removed. Sent before the results of the commands that caused the change.</summary>
 internal sealed record LeasesChanged(LeaseChanges Changes) : NodeMessage;
 
 /// <summary>This node's state was hashed.</summary>
@@ -77,9 +72,9 @@ internal sealed record StateHashed(MemberId For, long Number, ulong? Hash) : Nod
 /// <param name="Successor">The next leader. None means the follower with the most entries.</param>
 internal sealed record HandOverLeadership(MemberId Successor) : NodeMessage;
 
-/// <summary>Asks all members for their states.</summary>
-/// <param name="Answer">Gets the result on the NodeActor's turn. If the node stops first, there is none.</param>
+/// <summary>Asks all members for their status.</summary>
+/// <param name="Answer">Called with the result on the NodeActor's turn. Never called if the node stops first.</param>
 internal sealed record SurveyMembers(Action<ClusterSurvey> Answer) : NodeMessage;
 
-/// <summary>Stops the node. It accepts no more requests, and answers the waiting ones.</summary>
+/// <summary>Makes the node reject new requests and fail the pending ones.</summary>
 internal sealed record StopNode(Action Stopped, ShutdownReason Reason) : NodeMessage;

@@ -6,7 +6,7 @@ using ActorQuorum.Roles;
 
 namespace ActorQuorum.Actors;
 
-/// <summary>A node's knowledge about itself. The NodeActor writes it, and any thread can read it.</summary>
+/// <summary>The node's published state. The NodeActor writes it, and any thread can read it.</summary>
 internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, NodeTally tally)
 {
     private volatile IReadOnlyList<MemberInfo>? _members;
@@ -88,13 +88,13 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = [.. configuration.Latest.Members.Select(MemberOf).OrderBy(member => member.Name, StringComparer.Ordinal)];
 
-        // A joining node can first read an old configuration, from before it was added.
+        // A joining node may replay a configuration from before it was added. That is not a removal.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
         _wasMember |= configuration.Latest.Find(self.Id) is not null;
         MembersChanged?.Invoke();
     }
 
-    /// <summary>Returns a member as the log names it. Details that the log omits come from the configured members.</summary>
+    /// <summary>Converts a member from the log, filling in missing details from the configured members.</summary>
     public MemberInfo MemberOf(ClusterMember member)
     {
         var file = firstMembers.FirstOrDefault(other => other.Id == member.Id);
@@ -123,7 +123,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     }
 
     /// <summary>
-    /// Stops all notifications about roles. While a node shuts down, its core may still win an election, which has no meaning.
+    /// Suppresses further role notifications. The core may still win an election during shutdown, and listeners must not act on it.
     /// </summary>
     public void Silence()
     {

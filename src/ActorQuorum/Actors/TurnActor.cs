@@ -15,9 +15,6 @@ internal abstract class TurnActor : ActorBase
     private readonly int _limit;
     private int _left;
 
-    /// <summary>Creates the actor inside its system.</summary>
-    /// <param name="environment">The environment of the actor.</param>
-    /// <param name="turnLimit">The maximum number of messages per turn.</param>
     protected TurnActor(ActorEnvironment environment, int turnLimit)
     {
         _environment = environment;
@@ -56,6 +53,7 @@ internal abstract class TurnActor : ActorBase
     /// <summary>Ignores unknown messages from other nodes. Any other unknown message is a bug.</summary>
     protected sealed override void Unhandled(object message)
     {
-        if (message is not (IFromWire or RefusedMessage)) throw new InvalidOperationException($"{GetType().Name} cannot handle {message.GetType().Name}");
+        if (message is not (IFromWire or RefusedMessage))
+            throw new InvalidOperationException($"{GetType().Name} cannot handle {message.GetType().Name}");
     }
 }

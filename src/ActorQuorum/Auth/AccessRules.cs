@@ -6,8 +6,8 @@ using ActorQuorum.KeyValues.Transactions;
 namespace ActorQuorum.Auth;
 
 /// <summary>
-/// Decides whether a caller can send a command or query. The state machine calls this when it applies a command, so a revoked permission
-/// also stops commands that are already in the log. The rules are those of etcd 3.5.
+/// Decides whether a caller may run a command or query. The state machine checks each command as it applies it, so revoking a
+/// permission also affects commands that are already in the log. The rules match etcd 3.5.
 /// </summary>
 internal struct AccessRules
 {
@@ -15,7 +15,7 @@ internal struct AccessRules
     private readonly AuthUser _user;
     private readonly LeaseTable _leases;
 
-    /// <summary>The leases of earlier puts of the request. A transaction can have very many puts with the same lease.</summary>
+    /// <summary>The leases already checked for this request. A transaction can contain many puts with the same lease.</summary>
     private HashSet<long>? _checkedLeases;
 
     private AccessRules(AuthState auth, AuthUser user, LeaseTable leases)
@@ -26,12 +26,7 @@ internal struct AccessRules
     }
 
     /// <summary>Checks a command or query.</summary>
-    /// <param name="auth">The users and roles.</param>
-    /// <param name="caller">The caller.</param>
-    /// <param name="kind">The kind of the request.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="leases">The leases. Access to a lease requires access to its keys.</param>
-    /// <returns>The reason for a refusal. Null if the request is permitted or invalid.</returns>
+    /// <returns>The refusal, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
     public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
@@ -60,7 +55,8 @@ internal struct AccessRules
         CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || Permit(delete),
         CommandKind.Txn => TxnFields.Read(request, out var txn) is not null || Permit(txn),
         CommandKind.LeaseGrant or CommandKind.LeaseTimeToLive => true,
-        CommandKind.LeaseRevoke or CommandKind.LeaseAccess => LeaseFields.Read(request, out var lease) is not null || Permit(KeyAccess.Write, lease.Id),
+        CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>
+            LeaseFields.Read(request, out var lease) is not null || Permit(KeyAccess.Write, lease.Id),
         CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || Permit(KeyAccess.Read, lease.Id),
         CommandKind.Leases => PermitAll(KeyAccess.Read, _leases.All),
         _ => false,
@@ -90,7 +86,13 @@ internal struct AccessRules
     private bool Permit(ReadOnlySpan<TxnOperation> operations)
     {
         foreach (ref readonly var operation in operations)
-            if (!(operation.Nested is { } nested ? Permit(nested) : Permit(KindOf(operation.Kind), operation.Request))) return false;
+        {
+            var isPermitted = operation.Nested is { } nested
+                ? Permit(nested)
+                : Permit(KindOf(operation.Kind), operation.Request);
+            if (!isPermitted) return false;
+        }
+
         return true;
     }
 
@@ -99,13 +101,14 @@ internal struct AccessRules
         TxnOperationKind.Range => CommandKind.Range,
         TxnOperationKind.Put => CommandKind.Put,
         TxnOperationKind.DeleteRange => CommandKind.DeleteRange,
-        _ => throw new InvalidOperationException($"A checked transaction has no operation of kind {kind}."),
+        _ => throw new InvalidOperationException($"Unexpected operation kind {kind} in a validated transaction."),
     };
 
     private bool Permit(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
 
     /// <summary>A caller needs access to all keys of a lease, because the lease decides when they are deleted.</summary>
-    private readonly bool Permit(KeyAccess access, long leaseId) => _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
+    private readonly bool Permit(KeyAccess access, long leaseId) =>
+        _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
 
     private readonly bool PermitAll(KeyAccess access, IEnumerable<Lease> leases)
     {

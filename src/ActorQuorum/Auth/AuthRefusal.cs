@@ -2,7 +2,7 @@ using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;
 
-/// <summary>The errors of authentication and permissions, with etcd's codes and texts.</summary>
+/// <summary>Authentication and permission errors, with etcd's codes and messages.</summary>
 internal static class AuthRefusal
 {
     private const int InvalidArgument = 3;
@@ -13,7 +13,6 @@ internal static class AuthRefusal
     /// <summary>The user name is missing: the caller did not log in, or the request contains no name.</summary>
     public static Refusal NoUser { get; } = new(InvalidArgument, "etcdserver: user name is empty");
 
-    /// <summary>The name or the password is wrong.</summary>
     public static Refusal LoginFailed { get; } = new(InvalidArgument, "etcdserver: authentication failed, invalid user ID or password");
 
     /// <summary>The user's password was changed after the token was issued, or the user was deleted.</summary>
@@ -21,16 +20,15 @@ internal static class AuthRefusal
 
     public static Refusal BadToken { get; } = new(Unauthenticated, "etcdserver: invalid auth token");
 
-    /// <summary>The user lacks a permission.</summary>
     public static Refusal Denied { get; } = new(PermissionDenied, "etcdserver: permission denied");
 
-    /// <summary>A login while authentication is disabled.</summary>
+    /// <summary>A client tried to log in while authentication is disabled.</summary>
     public static Refusal NotEnabled { get; } = new(FailedPrecondition, "etcdserver: authentication is not enabled");
 
     /// <summary>Authentication cannot be enabled without the user <c>root</c>.</summary>
     public static Refusal NoRootUser { get; } = new(FailedPrecondition, "etcdserver: root user does not exist");
 
-    /// <summary>Authentication cannot be enabled if the user <c>root</c> has no role <c>root</c>.</summary>
+    /// <summary>Authentication cannot be enabled unless the <c>root</c> user has the <c>root</c> role.</summary>
     public static Refusal NoRootRole { get; } = new(FailedPrecondition, "etcdserver: root user does not have root role");
 
     /// <summary>
@@ -49,12 +47,9 @@ internal static class AuthRefusal
 
     public static Refusal RoleNotFound { get; } = new(FailedPrecondition, "etcdserver: role name not found");
 
-    /// <summary>The user does not have the role that is to be revoked.</summary>
     public static Refusal RoleNotGranted { get; } = new(FailedPrecondition, "etcdserver: role is not granted to the user");
 
-    /// <summary>The request does not say which permission to grant.</summary>
     public static Refusal NoPermission { get; } = new(InvalidArgument, "etcdserver: permission not given");
 
-    /// <summary>The role does not have the permission that is to be revoked.</summary>
     public static Refusal PermissionNotGranted { get; } = new(FailedPrecondition, "etcdserver: permission is not granted to the role");
 }

@@ -5,11 +5,10 @@ using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;
 
-/// <content>The changes, with etcd's rules. A change that has no effect keeps the revision.</content>
+/// <content>Changes to users and roles, following etcd's rules. A change with no effect does not increment the revision.</content>
 internal sealed partial class AuthState
 {
-    /// <summary>Applies a change.</summary>
-    /// <returns>The new state; this state if nothing changes or the change is refused.</returns>
+    /// <summary>Returns the new state, or this instance if the change has no effect or is refused.</summary>
     public AuthState Apply(AuthChange change, out Refusal? refusal)
     {
         var (next, why) = change.Kind switch
@@ -34,12 +33,15 @@ internal sealed partial class AuthState
     private static AuthUser Without(AuthUser user, string role) => user with { Roles = user.Roles.Remove(role) };
 
     private static bool IsRange(KeyInterval interval) =>
-        !interval.Start.IsEmpty && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
+        !interval.Start.IsEmpty
+        && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
 
     private (AuthState, Refusal?) Refused(Refusal refusal) => (this, refusal);
 
     private AuthState With(
-        bool? isEnabled = null, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
+        bool? isEnabled = null,
+        ImmutableSortedDictionary<string, AuthUser>? users = null,
+        ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
         new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles);
 
     private (AuthState, Refusal?) Enable(ReadOnlyMemory<byte> tokenKey) =>
@@ -64,7 +66,8 @@ internal sealed partial class AuthState
     private (AuthState, Refusal?) SetPassword(string name, ReadOnlyMemory<byte> hash)
     {
         if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
-        return (With(users: Users.SetItem(name, user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 })), null);
+        var updated = user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 };
+        return (With(users: Users.SetItem(name, updated)), null);
     }
 
     private (AuthState, Refusal?) GrantRole(string name, string role)
@@ -92,7 +95,9 @@ internal sealed partial class AuthState
     {
         if (IsEnabled && name == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
         if (!Roles.ContainsKey(name)) return Refused(AuthRefusal.RoleNotFound);
-        var holders = Users.Values.Where(user => user.Roles.Contains(name)).Select(user => KeyValuePair.Create(user.Name, Without(user, name)));
+        var holders = Users.Values
+            .Where(user => user.Roles.Contains(name))
+            .Select(user => KeyValuePair.Create(user.Name, Without(user, name)));
         return (With(users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
     }
 

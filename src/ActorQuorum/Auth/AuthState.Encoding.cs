@@ -4,10 +4,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Auth;
 
-/// <content>The encoding in snapshots: a length, and a <c>StoredAuth</c> message.</content>
+/// <content>The snapshot encoding: a length followed by a <c>StoredAuth</c> message.</content>
 internal sealed partial class AuthState
 {
-    /// <summary>Encodes the state. Equal states have the same bytes.</summary>
+    /// <summary>Encodes the state deterministically: equal states produce identical bytes.</summary>
     public byte[] Encode() => new StoredAuth
     {
         Enabled = IsEnabled,
@@ -24,8 +24,7 @@ internal sealed partial class AuthState
         sink.Write(bytes);
     }
 
-    /// <summary>Reads the state from a snapshot.</summary>
-    /// <exception cref="Files.SnapshotDamagedException">The bytes are not a state.</exception>
+    /// <exception cref="Files.SnapshotDamagedException">The state cannot be decoded.</exception>
     public static AuthState ReadFrom(ISnapshotSource source)
     {
         try

@@ -5,8 +5,7 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.Auth;
 
 /// <summary>
-/// All users and roles, and whether their permissions are enforced. It is part of the replicated state. It is immutable, so any thread can
-/// read it.
+/// The replicated users and roles, and whether their permissions are enforced. Instances are immutable, so any thread can read them.
 /// </summary>
 internal sealed partial class AuthState
 {
@@ -27,28 +26,28 @@ internal sealed partial class AuthState
     /// <summary>No users and no roles. As in etcd, the first revision is 1.</summary>
     public static AuthState Initial { get; } = new(
         isEnabled: false, revision: 1, default,
-        ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal), ImmutableSortedDictionary.Create<string, AuthRole>(StringComparer.Ordinal));
+        ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal),
+        ImmutableSortedDictionary.Create<string, AuthRole>(StringComparer.Ordinal));
 
-    /// <summary>Authentication is enabled, and there are no users. Nobody has access.</summary>
+    /// <summary>A state that denies every client: authentication is enabled and there are no users.</summary>
     public static AuthState Locked { get; } = new(isEnabled: true, revision: 1, default, Initial.Users, Initial.Roles);
 
-    /// <summary>Whether clients need permissions.</summary>
     public bool IsEnabled { get; }
 
-    /// <summary>Rises with each change, except when authentication is enabled.</summary>
+    /// <summary>Incremented by every change except enabling authentication.</summary>
     public long Revision { get; }
 
-    /// <summary>Differs for each state that the same log has led to.</summary>
+    /// <summary>Increases with every change, including enabling authentication.</summary>
     public long Version => (Revision * 2) + (IsEnabled ? 1 : 0);
 
-    /// <summary>The key that signs the tokens of users. It changes whenever authentication is enabled.</summary>
+    /// <summary>The key that signs user tokens. Enabling authentication always sets a new key.</summary>
     public ReadOnlyMemory<byte> TokenKey { get; }
 
     public ImmutableSortedDictionary<string, AuthUser> Users { get; }
 
     public ImmutableSortedDictionary<string, AuthRole> Roles { get; }
 
-    /// <summary>The approximate memory of the users and roles. Only the thread that applies commands may read it.</summary>
+    /// <summary>The approximate memory usage. Only the thread that applies commands may read this property.</summary>
     public long SizeBytes
     {
         get
@@ -59,17 +58,21 @@ internal sealed partial class AuthState
     }
 
     /// <summary>Finds the user that a caller logged in as.</summary>
-    /// <returns>The reason why the caller has no valid user, or null.</returns>
+    /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>
     public Refusal? FindUser(in Caller caller, out AuthUser user)
     {
         user = null!;
         if (string.IsNullOrEmpty(caller.User)) return AuthRefusal.NoUser;
-        return Users.TryGetValue(caller.User, out user!) && user.CredentialRevision == caller.CredentialRevision ? null : AuthRefusal.OldCredentials;
+        return Users.TryGetValue(caller.User, out user!) && user.CredentialRevision == caller.CredentialRevision
+            ? null
+            : AuthRefusal.OldCredentials;
     }
 
-    public bool Permits(AuthUser user, KeyAccess access, KeyValues.KeyInterval interval) => user.IsRoot || RightsOf(user, access).Include(interval);
+    public bool Permits(AuthUser user, KeyAccess access, KeyValues.KeyInterval interval) =>
+        user.IsRoot || RightsOf(user, access).Include(interval);
 
-    public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) => user.IsRoot || RightsOf(user, access).Include(keys);
+    public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) =>
+        user.IsRoot || RightsOf(user, access).Include(keys);
 
     private KeyRights RightsOf(AuthUser user, KeyAccess access)
     {
@@ -82,7 +85,8 @@ internal sealed partial class AuthState
         var permissions = user.Roles.Where(Roles.ContainsKey).SelectMany(role => Roles[role].Permissions).ToList();
         return new(RightsTo(KeyAccess.Read), RightsTo(KeyAccess.Write));
 
-        KeyRights RightsTo(KeyAccess access) => new(permissions.Where(permission => permission.Allows(access)).Select(permission => permission.Interval));
+        KeyRights RightsTo(KeyAccess access) =>
+            new(permissions.Where(permission => permission.Allows(access)).Select(permission => permission.Interval));
     }
 
     private sealed record UserRights(KeyRights Read, KeyRights Write);

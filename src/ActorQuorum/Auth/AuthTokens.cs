@@ -8,28 +8,28 @@ using System.Text;
 namespace ActorQuorum.Auth;
 
 /// <summary>
-/// Issues and checks the tokens of users. A token is signed with the key in the replicated state, so every member accepts it. A token
-/// becomes invalid if the user is deleted, the password changes or authentication is disabled. Each member also rejects it after
-/// <see cref="Lifetime"/> without use.
+/// Issues and validates user tokens. A token is signed with the key in the replicated state, so every member accepts it. A token
+/// becomes invalid if the user is deleted, the password changes or authentication is disabled. A member also rejects a token that
+/// has not been used on that member for <see cref="Lifetime"/>.
 /// </summary>
-/// <param name="time">The clock. The clocks of the members may differ by less than <see cref="Lifetime"/>.</param>
+/// <param name="time">The clock. The clock skew between members must be less than <see cref="Lifetime"/>.</param>
 internal sealed class AuthTokens(TimeProvider time)
 {
-    /// <summary>How long a token is valid without use, as in etcd.</summary>
+    /// <summary>The idle timeout of a token, as in etcd.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
 
     private const int RevisionOffset = sizeof(long);
     private const int NameOffset = RevisionOffset + sizeof(long);
     private const int SignatureBytes = HMACSHA256.HashSizeInBytes;
 
-    // Only tokens with a valid signature are stored, so this limit is hard to reach. Tokens beyond it expire after Lifetime, even if they
-    // are used.
+    // Only tokens with a valid signature are cached, so this limit is hard to reach. A token that does not fit into the cache expires
+    // one Lifetime after it was issued, even if it is in use.
     private const int MaxKept = 100_000;
 
     private readonly ConcurrentDictionary<string, Use> _uses = new(StringComparer.Ordinal);
     private long _prunedAt = time.GetTimestamp();
 
-    /// <summary>Creates a token for a user whose password was checked.</summary>
+    /// <summary>Creates a token. The user's password must already have been verified.</summary>
     public string Issue(AuthState auth, AuthUser user)
     {
         var token = new byte[NameOffset + Encoding.UTF8.GetByteCount(user.Name) + SignatureBytes];
@@ -40,8 +40,7 @@ internal sealed class AuthTokens(TimeProvider time)
         return Base64Url.EncodeToString(token);
     }
 
-    /// <summary>Finds the user of a token.</summary>
-    /// <returns>The caller; null if the token is not valid.</returns>
+    /// <summary>Returns the caller that a token identifies, or null if the token is invalid.</summary>
     public Caller? Find(AuthState auth, string token)
     {
         if (_uses.TryGetValue(token, out var use) && use.Key.Span.SequenceEqual(auth.TokenKey.Span))
@@ -62,9 +61,10 @@ internal sealed class AuthTokens(TimeProvider time)
         return caller;
     }
 
-    /// <summary>Reads the name of the user in a token. It proves nothing, because everybody can write such a token.</summary>
-    /// <returns>The name, or null if this is not a token.</returns>
-    public static string? ReadUser(string token) => Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
+    /// <summary>Reads the user name from a token without verifying the signature, so the name may be forged.</summary>
+    /// <returns>The name, or null if the token is malformed.</returns>
+    public static string? ReadUser(string token) =>
+        Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
 
     /// <summary>
     /// Signs the content and the password hash, so that a key from an old backup cannot forge tokens after a password change.
@@ -80,9 +80,10 @@ internal sealed class AuthTokens(TimeProvider time)
     private static byte[]? Decode(string token)
     {
         var bytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
-        if (Base64Url.DecodeFromChars(token, bytes, out _, out var length) != OperationStatus.Done || length <= NameOffset + SignatureBytes) return null;
+        var status = Base64Url.DecodeFromChars(token, bytes, out _, out var length);
+        if (status != OperationStatus.Done || length <= NameOffset + SignatureBytes) return null;
 
-        // The decoder ignores white space and padding. Each variant of a token would be kept.
+        // The decoder ignores whitespace and padding. Reject both, or variants of a single token could fill the cache.
         return token.Length == Base64Url.GetEncodedLength(length) ? bytes[..length] : null;
     }
 
@@ -91,7 +92,9 @@ internal sealed class AuthTokens(TimeProvider time)
         if (Decode(token) is not { } bytes) return null;
         var content = bytes.AsSpan(..^SignatureBytes);
         var caller = new Caller(
-            CallerKind.User, Encoding.UTF8.GetString(content[NameOffset..]), BinaryPrimitives.ReadInt64LittleEndian(content[RevisionOffset..]));
+            CallerKind.User,
+            Encoding.UTF8.GetString(content[NameOffset..]),
+            BinaryPrimitives.ReadInt64LittleEndian(content[RevisionOffset..]));
         if (auth.FindUser(caller, out var user) is not null) return null;
         Span<byte> signature = stackalloc byte[SignatureBytes];
         Sign(auth, user, content, signature);
@@ -103,7 +106,8 @@ internal sealed class AuthTokens(TimeProvider time)
     private void Prune()
     {
         var prunedAt = Volatile.Read(ref _prunedAt);
-        if (time.GetElapsedTime(prunedAt) < Lifetime || Interlocked.CompareExchange(ref _prunedAt, time.GetTimestamp(), prunedAt) != prunedAt) return;
+        if (time.GetElapsedTime(prunedAt) < Lifetime) return;
+        if (Interlocked.CompareExchange(ref _prunedAt, time.GetTimestamp(), prunedAt) != prunedAt) return;
         foreach (var (token, use) in _uses)
             if (time.GetElapsedTime(use.LastTimestamp) > Lifetime) _uses.TryRemove(token, out _);
     }

@@ -1,8 +1,7 @@
 namespace ActorQuorum.Auth;
 
-/// <summary>A node that knows users and roles.</summary>
 internal interface IAuthNode
 {
-    /// <summary>The users and roles that the node has applied.</summary>
+    /// <summary>The users and roles as of the node's last applied entry.</summary>
     AuthState Auth { get; }
 }

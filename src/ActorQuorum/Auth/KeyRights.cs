@@ -3,12 +3,11 @@ using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.Auth;
 
-/// <summary>The keys that a user can read or write. Adjacent and overlapping permissions are merged. The object is immutable.</summary>
+/// <summary>The immutable set of keys that a user can read or write. Adjacent and overlapping intervals are merged.</summary>
 internal sealed class KeyRights
 {
     private readonly List<Interval> _intervals = [];
 
-    /// <summary>Merges the intervals of some permissions.</summary>
     public KeyRights(IEnumerable<KeyInterval> intervals)
     {
         foreach (var next in intervals.Select(Interval.Of).OrderBy(interval => interval.Start, ByteOrder.Instance))
@@ -26,7 +25,7 @@ internal sealed class KeyRights
     }
 
     /// <summary>
-    /// Whether all these keys are included. One search covers all keys within the same range, because a lease can have very many keys.
+    /// Whether all the keys are included. A lease can have many keys, so this method searches once per interval, not once per key.
     /// </summary>
     /// <param name="keys">The keys, in byte order.</param>
     public bool Include(ImmutableSortedSet<byte[]> keys)
@@ -67,7 +66,7 @@ internal sealed class KeyRights
             if (interval.IsOpen) return new(interval.Start, null);
             if (!interval.IsSingle) return new(interval.Start, interval.RangeEnd);
 
-            // The next possible key has one more byte.
+            // The key's immediate successor is the key followed by a zero byte.
             var end = new byte[interval.Start.Length + 1];
             interval.Start.CopyTo(end);
             return new(interval.Start, end);
@@ -77,7 +76,8 @@ internal sealed class KeyRights
 
         public bool Touches(ReadOnlySpan<byte> key) => End is not { } end || key.SequenceCompareTo(end.Span) <= 0;
 
-        public bool EndsAfter(Interval other) => other.End is { } otherEnd && (End is not { } end || end.Span.SequenceCompareTo(otherEnd.Span) > 0);
+        public bool EndsAfter(Interval other) =>
+            other.End is { } otherEnd && (End is not { } end || end.Span.SequenceCompareTo(otherEnd.Span) > 0);
     }
 
     private sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>

@@ -15,7 +15,7 @@ namespace ActorQuorum.Auth;
 /// </summary>
 internal static class PasswordHash
 {
-    /// <summary>The number that OWASP recommends for SHA-512. One hash takes 100 to 200 ms.</summary>
+    /// <summary>The iteration count that OWASP recommends for SHA-512. One hash takes 100 to 200 ms.</summary>
     public const int Iterations = 210_000;
 
     private const byte Format = 1;
@@ -24,7 +24,7 @@ internal static class PasswordHash
     private const int HashOffset = SaltOffset + SaltBytes;
     private const int HashBytes = 32;
 
-    // Used for users without a hash, so that checking their password takes as long as for others.
+    // Used for users without a hash, so that the response time does not reveal whether a user has a password.
     private static readonly byte[] s_unmatched = Header(Iterations);
 
     public static byte[] Create(string password, int iterations = Iterations)
@@ -35,7 +35,7 @@ internal static class PasswordHash
         return hash;
     }
 
-    /// <summary>Whether <paramref name="password"/> has this hash. An empty hash never matches, but takes equally long to check.</summary>
+    /// <summary>Verifies a password. An empty hash never matches, but takes just as long to check.</summary>
     public static bool Matches(string password, ReadOnlySpan<byte> hash)
     {
         var isHash = hash.Length == HashOffset + HashBytes && hash[0] == Format;
@@ -54,5 +54,9 @@ internal static class PasswordHash
     }
 
     private static void Derive(string password, ReadOnlySpan<byte> hash, Span<byte> derived) => Rfc2898DeriveBytes.Pbkdf2(
-        Encoding.UTF8.GetBytes(password), hash.Slice(SaltOffset, SaltBytes), derived, BinaryPrimitives.ReadInt32LittleEndian(hash[1..]), HashAlgorithmName.SHA512);
+        Encoding.UTF8.GetBytes(password),
+        hash.Slice(SaltOffset, SaltBytes),
+        derived,
+        BinaryPrimitives.ReadInt32LittleEndian(hash[1..]),
+        HashAlgorithmName.SHA512);
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Capabilities;
 
-/// <summary>A node that delivers its answers in batches, which is faster. Callers must not block the thread on which they get an answer.</summary>
+/// <summary>A node that completes requests in batches for higher throughput. The callers' continuations must not block.</summary>
 internal interface IBatchedNode
 {
     Task<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);

@@ -5,6 +5,6 @@ namespace ActorQuorum.Capabilities;
 /// <summary>A node whose clients share a memory budget.</summary>
 internal interface IBudgetedNode
 {
-    /// <summary>The shared budget. Take the size of a large answer from it before you send the answer.</summary>
+    /// <summary>Reserve the size of a large response from this budget before sending the response.</summary>
     MemoryBudget Memory { get; }
 }

@@ -12,7 +12,8 @@ internal interface IMembershipNode
         IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="QuorumNode.AttachLearnersAsync"/>
-    Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default);
+    Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
+        IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="QuorumNode.PromoteAsync"/>
     Task<IReadOnlyList<MemberInfo>> PromoteAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default);

@@ -4,11 +4,10 @@ namespace ActorQuorum.Capabilities;
 
 internal interface ISnapshotNode
 {
-    /// <summary>Takes a snapshot of all that this node has applied.</summary>
+    /// <summary>Takes a snapshot of this node's applied state.</summary>
     /// <returns>The snapshot. The caller must dispose it.</returns>
     /// <exception cref="QuorumException">
-    /// There is no snapshot, because too many callers are waiting for one or reading one, the disk is full, nothing was applied yet, or the
-    /// node has stopped.
+    /// Too many exports are in progress, the disk is full, no entry has been applied yet, or the node has stopped.
     /// </exception>
     Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken);
 }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Capabilities;
 
 /// <summary>A node that can leave its cluster or delete its data while it runs (docs/reference/command-line.md, "Running nodes").</summary>
-/// <remarks>Both operations restart the node within the same process. Its clients, role changes and scripts continue afterwards.</remarks>
+/// <remarks>Both operations restart the node in-process. Clients, role subscriptions and scripts survive the restart.</remarks>
 internal interface ISoloNode
 {
     /// <inheritdoc cref="QuorumNode.SoloAsync"/>

@@ -4,6 +4,6 @@ namespace ActorQuorum.Capabilities;
 
 internal interface IWatchedNode
 {
-    /// <summary>The watches of its store. They end when the node stops or starts again with other data.</summary>
+    /// <summary>The watches on the node's store. They end when the node stops or restarts with different data.</summary>
     WatchHub Watches { get; }
 }

@@ -5,12 +5,12 @@ using System.Text;
 
 namespace ActorQuorum.Certificates;
 
-/// <summary>Reads certificates for TLS from files, for members and for clients.</summary>
+/// <summary>Reads the TLS certificates of members and clients from files.</summary>
 internal static class CertificateFile
 {
     private const int LimitBytes = 1 << 20;
 
-    /// <summary>The purpose in certificates of servers. A certificate without any purpose can have this one too.</summary>
+    /// <summary>The extended key usage for server authentication. A certificate that lists no usages also permits it.</summary>
     public static Oid ServerPurpose { get; } = new("1.3.6.1.5.5.7.3.1");
 
     /// <summary>Whether an exception means that a file is missing or has no usable content.</summary>
@@ -18,11 +18,11 @@ internal static class CertificateFile
         e is IOException or UnauthorizedAccessException or CryptographicException
             or ArgumentException; // The private key belongs to another certificate.
 
-    /// <summary>Reads a certificate with its private key. The certificates of intermediate authorities can be in the same file.</summary>
+    /// <summary>Reads a certificate with its private key. The file may also contain intermediate CA certificates.</summary>
     /// <param name="path">A PEM or PKCS#12 file.</param>
     /// <param name="keyPath">The PEM file of the private key; null or empty if the key is in <paramref name="path"/>.</param>
     /// <param name="password">Decrypts the private key; null or empty if it is not encrypted.</param>
-    /// <exception cref="Exception">The file cannot be used, see <see cref="IsUnreadable"/>.</exception>
+    /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
     public static SslStreamCertificateContext ReadOwn(string path, string? keyPath, string? password)
     {
         var content = Read(path);
@@ -36,7 +36,7 @@ internal static class CertificateFile
                 ? X509Certificate2.CreateFromPem(text, key)
                 : X509Certificate2.CreateFromEncryptedPem(text, key, password);
 
-            // Windows accepts no key that exists only in memory.
+            // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
             own = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
             chain.ImportFromPem(text);
             chain.RemoveAt(0);
@@ -49,13 +49,13 @@ internal static class CertificateFile
             chain.Remove(own);
         }
 
-        // Offline: no missing certificate is downloaded.
+        // Do not download missing intermediate certificates.
         return SslStreamCertificateContext.Create(own, chain, offline: true);
     }
 
-    /// <summary>Reads the certificates of the authorities to trust.</summary>
+    /// <summary>Reads the trusted CA certificates.</summary>
     /// <param name="path">A PEM file with one or more certificates, or a DER file.</param>
-    /// <exception cref="Exception">The file cannot be used, see <see cref="IsUnreadable"/>.</exception>
+    /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
     public static X509Certificate2Collection ReadAuthorities(string path)
     {
         var content = Read(path);
@@ -65,7 +65,7 @@ internal static class CertificateFile
         return authorities.Count > 0 ? authorities : throw new CryptographicException("It has no certificate.");
     }
 
-    /// <summary>Trusts only these authorities, not those of the machine. Never downloads certificates.</summary>
+    /// <summary>Creates a policy that trusts only these CAs, ignores the system trust store and never downloads certificates.</summary>
     public static X509ChainPolicy CreatePolicy(X509Certificate2Collection authorities)
     {
         var policy = new X509ChainPolicy
@@ -79,15 +79,16 @@ internal static class CertificateFile
     }
 
     /// <summary>Explains why a chain is invalid.</summary>
-    /// <param name="certificate">The certificate of the other side.</param>
-    /// <param name="chain">The chain of that certificate.</param>
-    /// <param name="wrongPurpose">The text for a certificate with another purpose.</param>
-    /// <param name="untrusted">The text for an unknown authority and all other problems.</param>
+    /// <param name="certificate">The remote certificate.</param>
+    /// <param name="chain">The chain that failed validation.</param>
+    /// <param name="wrongPurpose">The message to return if the extended key usage is wrong.</param>
+    /// <param name="untrusted">The message to return for an unknown certificate authority or any other problem.</param>
     public static string Explain(X509Certificate2 certificate, X509Chain? chain, string wrongPurpose, string untrusted)
     {
         var problems = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         return problems.HasFlag(X509ChainStatusFlags.NotTimeValid)
-                ? $"its certificate has expired or is not valid yet (valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u})"
+                ? "its certificate has expired or is not valid yet "
+                    + $"(valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u})"
             : problems == X509ChainStatusFlags.NotValidForUsage ? wrongPurpose
             : untrusted;
     }

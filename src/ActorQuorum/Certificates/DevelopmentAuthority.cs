@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Certificates;
 
-/// <summary>Signs the certificates of a cluster for development and tests.</summary>
+/// <summary>A certificate authority for development and tests. The certificates it issues never outlive its own.</summary>
 internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisposable
 {
     private const int SerialBytes = 16;
@@ -16,17 +16,18 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(NameOf(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return new(request.CreateSelfSigned(from, until));
     }
 
-    /// <summary>Signs a certificate of a node, which is a server for its clients, and both server and client for other nodes.</summary>
-    /// <param name="name">The node's name.</param>
-    /// <param name="hosts">The host names and IP addresses by which others reach the node.</param>
-    /// <param name="from">When the certificate becomes valid.</param>
-    /// <param name="until">When it expires. It never outlives the authority.</param>
+    /// <summary>
+    /// Issues a node certificate for the given host names and IP addresses. It allows both server and client authentication,
+    /// because nodes also connect to each other.
+    /// </summary>
     public X509Certificate2 IssueForNode(string name, IEnumerable<string> hosts, DateTimeOffset from, DateTimeOffset until)
     {
         var names = new SubjectAlternativeNameBuilder();
@@ -39,11 +40,9 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
         return Issue(name, [CertificateFile.ServerPurpose, s_clientPurpose], names.Build(), from, until);
     }
 
-    /// <summary>Signs a certificate of a user. A client with this certificate acts as the user, but cannot act as a node.</summary>
-    /// <param name="name">The user's name.</param>
-    /// <param name="from">When the certificate becomes valid.</param>
-    /// <param name="until">When it expires. It never outlives the authority.</param>
-    public X509Certificate2 IssueForUser(string name, DateTimeOffset from, DateTimeOffset until) => Issue(name, [s_clientPurpose], null, from, until);
+    /// <summary>Issues a user certificate. A client that presents it is authenticated as the user, but cannot act as a node.</summary>
+    public X509Certificate2 IssueForUser(string name, DateTimeOffset from, DateTimeOffset until) =>
+        Issue(name, [s_clientPurpose], null, from, until);
 
     public void Dispose() => certificate.Dispose();
 
@@ -58,11 +57,13 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(NameOf(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         if (hosts is not null) request.CertificateExtensions.Add(hosts);
         var end = until < certificate.NotAfter ? until : certificate.NotAfter;
         using var signed = request.Create(certificate, from, end, RandomNumberGenerator.GetBytes(SerialBytes));

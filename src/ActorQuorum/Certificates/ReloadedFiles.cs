@@ -1,10 +1,9 @@
 namespace ActorQuorum.Certificates;
 
 /// <summary>
-/// A value that is read from files. It is read again after a file has changed, so that certificates can be renewed without a restart. If the
-/// new files cannot be used, the old value stays.
+/// A value that is loaded from files and reloaded when one of them changes, so that certificates can be renewed without a restart.
+/// If the new files are invalid, the previous value is kept.
 /// </summary>
-/// <typeparam name="T">The type of the value.</typeparam>
 internal sealed class ReloadedFiles<T>
     where T : class
 {
@@ -18,22 +17,21 @@ internal sealed class ReloadedFiles<T>
     private long _checkedAt;
     private volatile T _value;
 
-    /// <summary>Reads the value.</summary>
     /// <param name="paths">The files to watch.</param>
     /// <param name="read">Reads the value from the files.</param>
-    /// <param name="onReload">Called after the files have changed, with the reason if they cannot be used. It is called once for each change.</param>
-    /// <param name="time">Measures the time between two checks.</param>
+    /// <param name="onReload">Called once per change, with null on success or with the exception if the reload failed.</param>
+    /// <param name="time">Measures the interval between checks.</param>
     public ReloadedFiles(IEnumerable<string> paths, Func<T> read, Action<Exception?> onReload, TimeProvider time)
     {
         (_paths, _read, _onReload, _time) = ([.. paths], read, onReload, time);
 
-        // A change while the files are read is found by the next check.
+        // Record the file states first, so that the next check detects a change made during the read.
         _states = ReadStates();
         _value = read();
         _checkedAt = time.GetTimestamp();
     }
 
-    /// <summary>The newest valid value. It checks the files at most once per second, so it can be used for every new connection.</summary>
+    /// <summary>The latest valid value. Cheap enough for every new connection: the files are checked at most once per second.</summary>
     public T Current
     {
         get

@@ -7,7 +7,7 @@ namespace ActorQuorum.Configuration;
 /// <summary>The ids of a cluster and its founding members. They are hashes of the names, so every node computes the same ids.</summary>
 internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOnlyList<MemberInfo> Members)
 {
-    /// <summary>Whether the node joined an existing cluster. Then it never founds one, and learns the members from the log.</summary>
+    /// <summary>Whether the node joins an existing cluster instead of founding one. If so, it learns the members from the log.</summary>
     public bool IsJoining { get; init; }
 
     /// <summary>Computes the identity from <paramref name="options"/>. Addresses are not included, because a member can move.</summary>
@@ -19,27 +19,32 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
         MemberInfo[] members =
         [
             .. options.Members
-                .Select(member => new MemberInfo(IdOf(options.ClusterName, member.Name, member.Peer), member.Name, member.Peer, member.Client))
+                .Select(member =>
+                    new MemberInfo(IdOf(options.ClusterName, member.Name, member.Peer), member.Name, member.Peer, member.Client))
                 .OrderBy(member => member.Name, StringComparer.Ordinal),
         ];
         return new(clusterId, members.Single(member => member.Name == options.Name), members);
     }
 
     /// <summary>
-    /// Returns the id of a member. It is based on the name, or on the peer address if the member has no name yet, as with etcd's clients.
+    /// Derives a member's id from its name. etcd clients add members without a name, in which case the peer address is used.
     /// </summary>
     public static MemberId IdOf(string clusterName, string name, string peer) =>
         new(name.Length > 0 ? Hash([clusterName, "member", name]) : Hash([clusterName, "peer", peer]));
 
     public static bool IsOf(string clusterName, MemberInfo member) =>
-        (member.Name.Length > 0 && member.Id == IdOf(clusterName, member.Name, "")) || member.Id == IdOf(clusterName, "", member.PeerAddress);
+        (member.Name.Length > 0 && member.Id == IdOf(clusterName, member.Name, ""))
+        || member.Id == IdOf(clusterName, "", member.PeerAddress);
 
     /// <summary>Returns the identity of a node that joins a cluster. Its name and addresses come from its configuration.</summary>
     private static ClusterIdentity Of(NodeOptions options, ClusterJoin join)
     {
         var own = options.Members.Single(member => member.Name == options.Name);
         var self = new MemberInfo(join.Self, own.Name, own.Peer, own.Client);
-        MemberInfo[] members = [.. join.Members.Where(member => member.Id != self.Id).Append(self).OrderBy(member => member.Name, StringComparer.Ordinal)];
+        MemberInfo[] members =
+        [
+            .. join.Members.Where(member => member.Id != self.Id).Append(self).OrderBy(member => member.Name, StringComparer.Ordinal),
+        ];
         return new(join.ClusterId, self, members) { IsJoining = true };
     }
 

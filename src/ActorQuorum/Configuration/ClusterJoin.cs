@@ -1,20 +1,21 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>The information that a node needs to join an existing cluster. The node was already added to the cluster.</summary>
+/// <summary>The information that a node needs to join an existing cluster to which it has already been added.</summary>
 /// <param name="ClusterId">The cluster's id.</param>
 /// <param name="Self">The id of this node in the cluster.</param>
 /// <param name="Members">All members, including this node.</param>
 public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<MemberInfo> Members)
 {
     /// <summary>
-    /// Finds a node in the member list from another node. Compares the name, or the peer address if the node was added without a name.
+    /// Finds the joining node in a cluster's member list, by name or, if it was added without a name, by peer address.
     /// </summary>
     /// <param name="options">The settings of the joining node.</param>
     /// <param name="clusterId">The cluster's id.</param>
     /// <param name="members">The cluster's members.</param>
     /// <returns>The information that the node needs to join.</returns>
-    /// <exception cref="InvalidOperationException">This is another cluster, or the node was not added yet or was added with another
-    /// address.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The members belong to a different cluster, the node has not been added yet, or it was added with a different peer address.
+    /// </exception>
     public static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -39,7 +40,8 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
                 + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.Peer}");
         }
 
-        return new(clusterId, found.Id, [.. members.Select(member => member.Id == found.Id ? found with { Name = self.Name, ClientAddress = self.Client } : member)]);
+        var updated = found with { Name = self.Name, ClientAddress = self.Client };
+        return new(clusterId, found.Id, [.. members.Select(member => member.Id == found.Id ? updated : member)]);
     }
 
     private static string NamesOf(IReadOnlyList<MemberInfo> members) =>

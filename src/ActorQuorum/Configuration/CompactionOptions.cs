@@ -1,15 +1,15 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>When the cluster compacts old revisions automatically (<c>compaction</c>).</summary>
+/// <summary>Settings for the automatic compaction of old revisions (<c>compaction</c>).</summary>
 public sealed record CompactionOptions
 {
     /// <summary>
-    /// Revisions that were replaced longer ago than this are compacted (<c>compaction.max-age</c>). Null means no limit for the age.
+    /// How long a superseded revision is kept before it is compacted (<c>compaction.max-age</c>). Null means no limit.
     /// </summary>
     public TimeSpan? MaxAge { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// If there are more revisions than this, the oldest are compacted (<c>compaction.max-revisions</c>). Null means no limit.
+    /// The number of revisions to keep (<c>compaction.max-revisions</c>). Older revisions are compacted. Null means no limit.
     /// </summary>
     public int? MaxRevisions { get; init; }
 }

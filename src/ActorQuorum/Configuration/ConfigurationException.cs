@@ -4,8 +4,8 @@ namespace ActorQuorum.Configuration;
 public sealed class ConfigurationException : Exception
 {
     /// <summary>Creates the exception. Its message starts with the file and the line.</summary>
-    /// <param name="file">The file, as named by the caller or in an include.</param>
-    /// <param name="line">The line, starting at 1, or 0 if the source has no lines, such as a configuration of the generic host.</param>
+    /// <param name="file">The file path, as specified by the caller or in an include.</param>
+    /// <param name="line">The 1-based line number, or 0 if the source has no lines, such as the generic host's configuration.</param>
     /// <param name="problem">The problem and its solution.</param>
     /// <param name="innerException">The cause, if there is one.</param>
     public ConfigurationException(string file, int line, string problem, Exception? innerException = null)
@@ -16,7 +16,7 @@ public sealed class ConfigurationException : Exception
         Line = line;
     }
 
-    /// <summary>The message without the position.</summary>
+    /// <summary>The message without the file and line.</summary>
     internal string Problem { get; }
 
     /// <summary>The file with the problem.</summary>

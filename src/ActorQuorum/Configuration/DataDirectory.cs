@@ -1,15 +1,14 @@
 namespace ActorQuorum.Configuration;
 
 /// <summary>
-/// Chooses the data directory of a node whose name comes from the command line. The directory in the file may be meant for another node, or
-/// for all of them, but two nodes must never share a directory. So the directory is used only if it depends on the name. Otherwise the name
-/// is appended, or replaces the name of the file's node.
+/// Chooses the data directory of a node whose name comes from the command line. Several nodes may share a configuration file, but they
+/// must never share a directory. The configured directory is therefore used as is only if it is specific to this node. Otherwise the
+/// node's name is appended to the path, or replaces the last segment if that segment is the node name from the file.
 /// </summary>
 internal static class DataDirectory
 {
-    /// <summary>Returns the data directory of the node <paramref name="name"/>.</summary>
-    /// <param name="written">The directory in the file, resolved for this name.</param>
-    /// <param name="writtenForAnother">The directory in the file, resolved for another name.</param>
+    /// <param name="written">The configured directory, resolved with this node's name.</param>
+    /// <param name="writtenForAnother">The same setting resolved with another name, to detect whether it depends on the name.</param>
     /// <param name="name">The name from the command line.</param>
     /// <param name="fileName">The node name in the file, if there is one.</param>
     public static string For(string written, string writtenForAnother, string name, string? fileName)

@@ -15,9 +15,9 @@ public sealed record DiscoveryOptions
     /// <summary>The UDP port for broadcasts, the same for all nodes in the network (<c>discovery.port</c>).</summary>
     public int Port { get; init; } = 5595;
 
-    /// <summary>The first pause between two announcements (<c>discovery.first-pause</c>).</summary>
+    /// <summary>The initial interval between announcements (<c>discovery.first-pause</c>).</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The longest pause between two announcements (<c>discovery.longest-pause</c>).</summary>
+    /// <summary>The maximum interval between announcements (<c>discovery.longest-pause</c>).</summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
 }

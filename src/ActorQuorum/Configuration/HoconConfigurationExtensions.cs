@@ -13,8 +13,9 @@ public static class HoconConfigurationExtensions
     /// <param name="builder">The builder. Later sources override earlier ones.</param>
     /// <param name="path">The path of the file, relative to the current directory.</param>
     /// <returns>The same builder.</returns>
-    /// <exception cref="ConfigurationException">Thrown by <see cref="IConfigurationBuilder.Build"/>: the file is missing or
-    /// invalid.</exception>
+    /// <exception cref="ConfigurationException">
+    /// Thrown by <see cref="IConfigurationBuilder.Build"/> if the file is missing or invalid.
+    /// </exception>
     public static IConfigurationBuilder AddHoconFile(this IConfigurationBuilder builder, string path)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -10,9 +10,10 @@ public static class NodeOptionsReader
 {
     private const string Form = ReferenceConfiguration.RootKey + " { … }";
 
-    /// <summary>Reads and checks a configuration file.</summary>
-    /// <param name="path">The path of the file. Relative directories in it refer to the current directory, and includes to the
-    /// file.</param>
+    /// <summary>Reads and validates a configuration file.</summary>
+    /// <param name="path">
+    /// The path of the file. Includes are resolved relative to this file, and other paths relative to the current directory.
+    /// </param>
     /// <param name="nodeName">The name of this node. It overrides the name in the file, so one file can serve the whole cluster.</param>
     /// <returns>The node's settings.</returns>
     /// <exception cref="ConfigurationException">The file is missing or invalid. The message has the details.</exception>
@@ -22,16 +23,20 @@ public static class NodeOptionsReader
         var file = HoconFiles.Read(path, out var missing);
         try
         {
-            return Read(file, StartOf(file, path), nodeName) with { Akka = AkkaSection.Read(path, nodeName), Warnings = missing.Count > 0 ? missing : [] };
+            return Read(file, StartOf(file, path), nodeName) with
+            {
+                Akka = AkkaSection.Read(path, nodeName),
+                Warnings = missing.Count > 0 ? missing : [],
+            };
         }
         catch (ConfigurationException e) when (missing.Count > 0)
         {
-            // The include is probably the cause.
+            // A missing include is the likely cause, so mention it in the error.
             throw new ConfigurationException(e.File, e.Line, $"{e.Problem} {string.Join(' ', missing)}", e);
         }
     }
 
-    /// <summary>Reads and checks the section <c>actorquorum</c> of a configuration from any source.</summary>
+    /// <summary>Reads and validates the <c>actorquorum</c> section of a configuration from any source.</summary>
     /// <param name="configuration">The program's configuration, or the section itself.</param>
     /// <returns>The node's settings.</returns>
     /// <exception cref="ConfigurationException">The section is missing or invalid. The message has the details.</exception>
@@ -76,7 +81,7 @@ public static class NodeOptionsReader
         };
     }
 
-    /// <summary>Reads only the members of a cluster. The file needs no name of a node.</summary>
+    /// <summary>Reads only the cluster's members. The file does not have to specify a node name.</summary>
     /// <exception cref="ConfigurationException">The file is missing or invalid.</exception>
     internal static IReadOnlyList<MemberOptions> LoadMembers(string path)
     {
@@ -98,7 +103,7 @@ public static class NodeOptionsReader
     }
 
     /// <summary>
-    /// Reads a section of another library beside the node's own, with the same substitutions. Returns null if it does not exist.
+    /// Reads another library's top-level section, with the same substitutions as the node's settings. Returns null if it is missing.
     /// </summary>
     internal static HoconField? ReadForeign(string path, string key, string? nodeName = null)
     {
@@ -128,19 +133,19 @@ public static class NodeOptionsReader
         return HoconReader.Resolve(layers);
     }
 
-    /// <param name="node">The section <c>node</c>.</param>
-    /// <param name="members">The configured members. Null in a constant election, where they are unknown.</param>
-    /// <param name="nodeName">The name from the command line.</param>
+    /// <remarks><paramref name="members"/> is null in a constant election, which has no configured member list.</remarks>
     private static string ReadName(SettingsSection node, IReadOnlyList<MemberOptions>? members, string? nodeName)
     {
         var names = string.Join(", ", members?.Select(m => m.Name) ?? []);
         var name = node.OptionalText("name")
-            ?? throw node.Error("name", "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}."));
+            ?? throw node.Error(
+                "name", "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}."));
         if (MembersReader.ValidateName(name) is { } why) throw node.Error("name", why);
         if (members is null || members.Any(m => m.Name == name)) return name;
         var source = nodeName is null ? "" : " (from the command line)";
         throw node.Error(
-            "name", $"is '{name}'{source}, but the members are {names}: use one of these names, or add the node to {UnknownKeyCheck.Members}.");
+            "name",
+            $"is '{name}'{source}, but the members are {names}: use one of these names, or add the node to {UnknownKeyCheck.Members}.");
     }
 
     private static string ReadDataDirectory(ObjectNode file, string? nodeName, Origin start)

@@ -4,7 +4,7 @@ namespace ActorQuorum.Configuration;
 public enum NodeRuntime
 {
     /// <summary>
-    /// All actors of the node run on one thread. They hand no work from thread to thread, so this is the fastest choice on few cores.
+    /// All of the node's actors run on one thread. This avoids handoffs between threads, so it is fastest on machines with few cores.
     /// </summary>
     Loop,
 

@@ -5,12 +5,11 @@ namespace ActorQuorum.Configuration;
 /// <summary>The built-in <c>reference.conf</c>, with all keys and their defaults.</summary>
 internal static class ReferenceConfiguration
 {
-    /// <summary>The name in error messages. It is not a valid path, so no user's file can have it.</summary>
+    /// <summary>The file name shown in error messages, chosen so that it does not collide with a user's file.</summary>
     public const string Name = "reference.conf (built in)";
 
     public const string RootKey = "actorquorum";
 
-    /// <summary>The text of the file, to show to users.</summary>
     public static string Text { get; } = ReadResource();
 
     public static ObjectNode Node { get; } = HoconFiles.ReadText(Text, Name);

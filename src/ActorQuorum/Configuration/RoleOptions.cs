@@ -7,10 +7,10 @@ public sealed record RoleOptions
     public string? OnLeader { get; init; }
 
     /// <summary>
-    /// Runs when this node stops being the leader, and when it first follows one (<c>roles.on-follower</c>); null for none.
+    /// Runs when this node loses leadership, and the first time it follows a leader (<c>roles.on-follower</c>); null for none.
     /// </summary>
     public string? OnFollower { get; init; }
 
-    /// <summary>The timeout of a script. After it, the script is killed (<c>roles.timeout</c>).</summary>
+    /// <summary>How long a script may run before it is killed (<c>roles.timeout</c>).</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -1,19 +1,19 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>Settings of the server for clients (<c>server</c>).</summary>
+/// <summary>Settings for the client-facing server (<c>server</c>).</summary>
 public sealed record ServerOptions
 {
     /// <summary>
-    /// Host names that HTTP requests can use for this node, besides its own. <c>*</c> allows all names (<c>server.allowed-hosts</c>).
+    /// Additional host names that the node accepts in HTTP requests (<c>server.allowed-hosts</c>). <c>*</c> allows all names.
     /// </summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
     /// <summary>
-    /// A second host:port, for administrative calls and metrics. The client address then refuses them. Null if they have no address of their own
-    /// (<c>server.admin-address</c>).
+    /// A separate host:port for administrative calls and metrics (<c>server.admin-address</c>). If it is set, the client address
+    /// refuses those calls. If it is null, the client address serves them.
     /// </summary>
     public string? AdminAddress { get; init; }
 
-    /// <summary>TLS at both addresses; null for plain connections (<c>server.tls</c>).</summary>
+    /// <summary>TLS for the client and admin addresses, or null for plaintext connections (<c>server.tls</c>).</summary>
     public ServerTlsOptions? Tls { get; init; }
 }

@@ -1,19 +1,19 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>Whether clients must show a certificate.</summary>
+/// <summary>Whether clients must present a certificate.</summary>
 public enum ClientCertificates
 {
     /// <summary>Clients are not asked for a certificate.</summary>
     Off = 0,
 
-    /// <summary>A client can show a certificate. If it does, the certificate must be valid.</summary>
+    /// <summary>A client can present a certificate. If it does, the certificate must be valid.</summary>
     Optional,
 
-    /// <summary>Every client must show a valid certificate.</summary>
+    /// <summary>Every client must present a valid certificate.</summary>
     Required,
 }
 
-/// <summary>TLS at the client address (<c>server.tls</c>). The files are read again when they change.</summary>
+/// <summary>TLS settings for client connections (<c>server.tls</c>). The files are reloaded when they change.</summary>
 public sealed record ServerTlsOptions
 {
     /// <summary>The file with the node's certificate, PEM or PKCS#12 (<c>server.tls.certificate</c>).</summary>
@@ -25,14 +25,14 @@ public sealed record ServerTlsOptions
     /// <summary>Decrypts the private key; null if it is not encrypted (<c>server.tls.password</c>).</summary>
     public string? Password { get; init; }
 
-    /// <summary>Whether clients must show a certificate (<c>server.tls.client-certificates</c>).</summary>
+    /// <summary>Whether clients must present a certificate (<c>server.tls.client-certificates</c>).</summary>
     public ClientCertificates ClientCertificates { get; init; }
 
     /// <summary>
-    /// Whether plain connections are accepted too, while the nodes and clients of a running cluster change to TLS (<c>server.tls.allow-plain</c>).
+    /// Whether plaintext connections are also accepted, for migrating a running cluster to TLS (<c>server.tls.allow-plain</c>).
     /// </summary>
     public bool AllowsPlain { get; init; }
 
-    /// <summary>The file with the authorities that sign the certificates of clients (<c>server.tls.authority</c>).</summary>
+    /// <summary>The file with the CA certificates used to validate client certificates (<c>server.tls.authority</c>).</summary>
     public string? Authority { get; init; }
 }

@@ -10,29 +10,29 @@ public sealed record SnapshotOptions
     public long SizeBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// The number of entries kept before a snapshot, for followers that are slightly behind (<c>snapshot.trailing-entries</c>).
+    /// How many entries covered by a snapshot stay in the log, for slightly lagging followers (<c>snapshot.trailing-entries</c>).
     /// </summary>
     public int TrailingEntries { get; init; } = 10_000;
 
-    /// <summary>The largest total size of these entries (<c>snapshot.trailing-size</c>).</summary>
+    /// <summary>The maximum total size of the <see cref="TrailingEntries"/> (<c>snapshot.trailing-size</c>).</summary>
     public long TrailingSizeBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The number of entries kept before a snapshot while a follower receives one, or catches up after it (<c>snapshot.held-entries</c>).
+    /// How many entries covered by a snapshot stay in the log while a follower is receiving a snapshot or catching up afterwards
+    /// (<c>snapshot.held-entries</c>).
     /// </summary>
     public int HeldEntries { get; init; } = 2_000_000;
 
-    /// <summary>The largest total size of these entries (<c>snapshot.held-size</c>).</summary>
+    /// <summary>The maximum total size of the <see cref="HeldEntries"/> (<c>snapshot.held-size</c>).</summary>
     public long HeldSizeBytes { get; init; } = 1L << 30;
 
-    /// <summary>The largest number of bytes written per second, and also sent per second (<c>snapshot.rate</c>).</summary>
+    /// <summary>The rate limit, in bytes per second, for writing snapshots and for sending them (<c>snapshot.rate</c>).</summary>
     public long RateBytes { get; init; } = 64L << 20;
 
     /// <summary>The number of snapshot bytes in one message (<c>snapshot.chunk-size</c>).</summary>
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
-    /// <summary>Reduces the size of the log that is in memory between snapshots, for a process with little memory.</summary>
-    /// <param name="quotaBytes">The memory for the key-value store.</param>
+    /// <summary>Caps the size limits relative to the store's quota, so that the in-memory log fits in a small process.</summary>
     internal SnapshotOptions Within(long quotaBytes) => this with
     {
         SizeBytes = Math.Min(SizeBytes, quotaBytes / 2),

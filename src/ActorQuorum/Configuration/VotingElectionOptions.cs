@@ -3,20 +3,20 @@ namespace ActorQuorum.Configuration;
 /// <summary>How the nodes of a constant election choose their master.</summary>
 public enum VotingMetric
 {
-    /// <summary>The node that started first is the best master, so masters change rarely.</summary>
+    /// <summary>The node that started first is preferred, so the master rarely changes.</summary>
     BirthTime,
 
-    /// <summary>The node with the lowest port is the best master, so an operator can choose it.</summary>
+    /// <summary>The node with the lowest port is preferred, so an operator can choose the master.</summary>
     Port,
 }
 
-/// <summary>The behavior of a node in the constant election without a majority.</summary>
+/// <summary>What a node in a constant election does when it cannot reach a majority.</summary>
 public enum OnMinority
 {
-    /// <summary>It logs the reason and exits.</summary>
+    /// <summary>The node logs the reason and exits.</summary>
     Exit,
 
-    /// <summary>It keeps running without a master, and joins again when it can.</summary>
+    /// <summary>The node keeps running without a master and rejoins when it can.</summary>
     Wait,
 }
 
@@ -35,15 +35,15 @@ public sealed record VotingElectionOptions
     /// <summary>How long a new node looks for others before it can elect itself (<c>election.constant.discovery-window</c>).</summary>
     public TimeSpan DiscoveryWindow { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>A master that has not heard from a majority for this time stops acting (<c>election.constant.stop-acting</c>).</summary>
+    /// <summary>How long a master keeps acting without hearing from a majority (<c>election.constant.stop-acting</c>).</summary>
     public TimeSpan StopActing { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A member that was silent for this time is lost (<c>election.constant.lost</c>). The value is greater than <see cref="StopActing"/>,
-    /// so that two masters never act at the same time if clocks run at about the same rate.
+    /// How long a member can be silent before it is considered lost (<c>election.constant.lost</c>). The value must exceed
+    /// <see cref="StopActing"/>, so that two masters never act at the same time as long as clocks run at about the same rate.
     /// </summary>
     public TimeSpan Lost { get; init; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>The behavior without a majority (<c>election.constant.on-minority</c>).</summary>
+    /// <summary>What the node does when it cannot reach a majority (<c>election.constant.on-minority</c>).</summary>
     public OnMinority OnMinority { get; init; } = OnMinority.Exit;
 }

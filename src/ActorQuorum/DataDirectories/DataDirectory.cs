@@ -40,14 +40,7 @@ internal sealed class DataDirectory : IDisposable
     public static string SnapshotDirectoryOf(string root, int era) => EraDirectories.SnapshotsOf(root, era);
 
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="path">The path of the directory.</param>
-    /// <param name="clusterId">The node's cluster.</param>
-    /// <param name="member">The node's member id.</param>
-    /// <param name="memberName">The node's name.</param>
-    /// <param name="newIncarnation">Returns a random number. It is called again if it returns zero.</param>
-    /// <exception cref="DataDirectoryException">The directory is locked by another process, belongs to another node, or is
-    /// incomplete.</exception>
+    /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
     /// <exception cref="StorageDamagedException">The identity file is damaged.</exception>
     public static DataDirectory Open(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
@@ -104,8 +97,8 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Replaces the identity file, which switches to the log and snapshots of the new era in one durable step. They must already be
-    /// complete and durable. Then deletes the data of the previous era.
+    /// Switches to a new era by atomically replacing the identity file, then deletes the previous era's data. The new era's log and
+    /// snapshots must already be complete and durable.
     /// </summary>
     public static void BeginEra(IFileSystem files, string path, IdentityFile identity)
     {
@@ -113,7 +106,6 @@ internal sealed class DataDirectory : IDisposable
         DeleteOtherEras(files, path, identity.Era);
     }
 
-    /// <summary>Whether the file belongs to the lock and not to the node's data.</summary>
     internal static bool IsOfLock(string name) => name is LockName or HolderName;
 
     public static IDisposable Take(IFileSystem files, string path)
@@ -138,7 +130,7 @@ internal sealed class DataDirectory : IDisposable
     private void DeleteOtherEras(IFileSystem files) => DeleteOtherEras(files, Root, Identity.Era);
 
     /// <summary>
-    /// Deletes the files of the previous era, and those of a next era that a crash left unfinished. Empty directories stay.
+    /// Deletes the previous era's files, and any files of the next era left by an interrupted switch. The directories are not removed.
     /// </summary>
     private static void DeleteOtherEras(IFileSystem files, string path, int era)
     {
@@ -172,7 +164,7 @@ internal sealed class DataDirectory : IDisposable
             string first = LogDirectoryOf(path, 0);
             files.CreateDirectory(first);
 
-            // A first start that crashed before it wrote the identity leaves this segment without records.
+            // If an earlier start crashed before writing the identity file, it may have left an empty first segment.
             files.Delete(Path.Combine(first, SegmentHeader.NameOf(1)));
             files.FlushDirectory(first);
             return Found(files, path, clusterId, member, memberName, newIncarnation);
@@ -189,19 +181,19 @@ internal sealed class DataDirectory : IDisposable
 
         string log = LogDirectoryOf(path, identity.Era);
 
-        // The first segment is made durable before the identity, so a missing log was deleted later.
+        // The first segment is made durable before the identity file, so a missing log must have been deleted.
         if (!HasLog(files, log))
             throw LogIsMissing(files, path, log);
 
-        // The previous process may have died between the rename and the flush. Other members must never see an incarnation that can be
-        // lost.
+        // The previous process may have crashed between renaming the identity file and flushing the directory. Other members must
+        // never see an incarnation that is not durable.
         files.FlushDirectory(path);
         return identity;
     }
 
     /// <summary>
-    /// Creates the first segment, and then the identity. After a crash in between, the next start deletes the empty log. In the opposite
-    /// order, a deleted log would look like one that was never created.
+    /// Creates the first segment, then the identity file. After a crash in between, the next start deletes the empty log. With the
+    /// opposite order, a deleted log could not be distinguished from a log that was never created.
     /// </summary>
     private static IdentityFile Found(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
@@ -215,7 +207,7 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Returns a number other than zero, because zero means "none" in the log. A real random source returns zero once in 2^64 calls.
+    /// Returns a nonzero random number, because zero means "none" in the log. One retry is enough: the odds of zero are 1 in 2^64.
     /// </summary>
     internal static ulong Draw(Func<ulong> source)
     {
@@ -237,7 +229,7 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>If another era has data, the identity may be an older copy. Then that data must not be deleted as a leftover.</summary>
+    /// <remarks>If another era has data, the identity file may be a stale copy, so that data must not be deleted as a leftover.</remarks>
     private static DataDirectoryException LogIsMissing(IFileSystem files, string path, string log)
     {
         IReadOnlyList<string> others = EraDirectories.FindData(files, path);
@@ -249,7 +241,7 @@ internal sealed class DataDirectory : IDisposable
             + "or move the whole directory away and let this node join again with an empty one.");
     }
 
-    /// <summary>Writes the process id for error messages of other processes. Nothing else uses it, so it is not flushed.</summary>
+    /// <summary>Records the process id for the "in use" error of other processes. It is only a hint, so it is not flushed.</summary>
     private static void WriteHolder(IFileSystem files, string path)
     {
         string holder = Path.Combine(path, HolderName);
@@ -266,7 +258,7 @@ internal sealed class DataDirectory : IDisposable
             using IFile file = files.Open(Path.Combine(path, HolderName), create: false);
             byte[] bytes = new byte[HolderBytes];
             string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes)).Trim();
-            return text.Length == 0 || text.Any(digit => !char.IsAsciiDigit(digit)) ? "" : $" (number {text})";
+            return text.Length == 0 || text.Any(digit => !char.IsAsciiDigit(digit)) ? "" : $" (PID {text})";
         }
         catch (IOException)
         {

@@ -8,25 +8,22 @@ using ActorQuorum.Snapshots;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Replaces the content of a data directory (docs/snapshots.md, "Eras"). The log and snapshot of the new era are written beside the old
-/// ones. Replacing the identity file switches to them in one durable step. After an earlier crash, the old content is unchanged.
+/// Replaces the content of a data directory (docs/snapshots.md, "Eras"). The new era's log and snapshot are written next to the old
+/// ones, and replacing the identity file switches to them atomically. A crash before that point leaves the old content intact.
 /// </summary>
 internal static class DataDirectoryReset
 {
-    /// <summary>Starts an empty era, like a node that never ran.</summary>
+    /// <summary>Starts an era with an empty log and no snapshot.</summary>
     public static void Begin(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes) =>
         Begin(files, root, identity, segmentSizeBytes, _ => { });
 
-    /// <summary>Starts an era with an optional snapshot and a log.</summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="root">The path of the data directory.</param>
-    /// <param name="identity">The new identity, with the number of the new era.</param>
-    /// <param name="segmentSizeBytes">The size of the log's segments.</param>
-    /// <param name="machine">The state to write as a snapshot.</param>
-    /// <param name="durable">The content of the log, and the snapshot's metadata.</param>
-    /// <param name="now">The current time.</param>
+    /// <summary>
+    /// Starts an era with the log in <paramref name="durable"/>. If that log follows a snapshot, the state of
+    /// <paramref name="machine"/> is written as the snapshot.
+    /// </summary>
     public static void Begin(
-        IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, IStateMachine machine, DurableState durable, DateTimeOffset now)
+        IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes,
+        IStateMachine machine, DurableState durable, DateTimeOffset now)
     {
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
@@ -49,7 +46,10 @@ internal static class DataDirectoryReset
 
         using (WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.LogDirectoryOf(root, identity.Era), new()
         {
-            ClusterId = identity.ClusterId, Member = identity.Member, Incarnation = identity.Incarnation, SegmentSizeBytes = segmentSizeBytes,
+            ClusterId = identity.ClusterId,
+            Member = identity.Member,
+            Incarnation = identity.Incarnation,
+            SegmentSizeBytes = segmentSizeBytes,
         }, out _))
         {
             fill(log);

@@ -15,8 +15,8 @@ internal static class EraDirectories
     public static string SnapshotsOf(string root, int era) => Path.Combine(root, NameOf(SnapshotsName, era));
 
     /// <summary>
-    /// Returns the names of all log and snapshot directories with data. An empty first segment of the first era is ignored, because a
-    /// crashed first start leaves one.
+    /// Returns the names of all log and snapshot directories that contain data. An empty first segment in the first era does not count,
+    /// because a crash during the first start can leave it behind.
     /// </summary>
     public static IReadOnlyList<string> FindData(IFileSystem files, string root)
     {
@@ -35,14 +35,15 @@ internal static class EraDirectories
     }
 
     /// <summary>
-    /// Throws if a directory without an identity has node data. That data may be the only copy, so no new identity is created there.
+    /// Throws if a directory without an identity file contains node data. The data may be the only copy, so it must not be overwritten.
     /// </summary>
     /// <exception cref="DataDirectoryException">The directory has data but no identity.</exception>
     public static void ThrowIfDataExists(IFileSystem files, string root)
     {
         if (FindData(files, root) is not { Count: > 0 } found) return;
         throw new DataDirectoryException(
-            $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: the file {Path.Combine(root, IdentityFile.Name)} is missing. "
+            $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: "
+            + $"the file {Path.Combine(root, IdentityFile.Name)} is missing. "
             + "Restore that file, or move the whole directory away and let this node join again with an empty one.");
     }
 
@@ -67,5 +68,6 @@ internal static class EraDirectories
 
     private static bool IsOf(string kind, string name) =>
         name == kind
-        || (name.StartsWith(kind + "-", StringComparison.Ordinal) && int.TryParse(name.AsSpan(kind.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _));
+        || (name.StartsWith(kind + "-", StringComparison.Ordinal)
+            && int.TryParse(name.AsSpan(kind.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _));
 }

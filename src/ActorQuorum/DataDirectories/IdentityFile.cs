@@ -6,24 +6,24 @@ using ActorQuorum.Log;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The identity file, which says which node a data directory belongs to. Operators can read it (docs/storage.md, "Identity").
+/// The human-readable file that records which node a data directory belongs to (docs/storage.md, "Identity").
 /// </summary>
 internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string MemberName, ulong Incarnation)
 {
     public const string Name = "identity";
 
     /// <summary>
-    /// How often the directory's content was replaced by <c>reset</c>, <c>solo</c> or <c>recover</c>. It selects the log directory.
+    /// How many times <c>reset</c>, <c>solo</c> or <c>recover</c> has replaced the directory's content. It selects the log directory.
     /// </summary>
     public int Era { get; init; }
 
     /// <summary>
-    /// The cluster id in the configuration. It differs from <see cref="ClusterId"/> after the node left that cluster to run alone.
+    /// The cluster id derived from the configuration. It differs from <see cref="ClusterId"/> once the node has gone solo.
     /// </summary>
     public ulong ConfiguredAs { get; init; } = ClusterId;
 
     /// <summary>
-    /// Whether <c>reset</c> started this era. Such a node never founds a cluster. It can join another one while its directory is empty.
+    /// Whether <c>reset</c> started this era. A reset node never founds a cluster, but can join a different cluster while it has no data.
     /// </summary>
     public bool IsReset { get; init; }
 
@@ -55,7 +55,8 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     {
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Title}{(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\ncluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
+            $"{Title}{(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\n"
+            + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
         if (Era != 0)
             text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredAs:x16}\n");
         if (IsReset)
@@ -71,7 +72,8 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             throw Damaged(path);
         string format = lines[0].StartsWith(Title, StringComparison.Ordinal) ? lines[0][Title.Length..] : throw Damaged(path);
         if (format is not (Format or EraFormat or ResetFormat))
-            throw new NewerFormatException(path, 0, $"the identity has format {format}, but this release only reads the formats {Format} to {ResetFormat}");
+            throw new NewerFormatException(
+                path, 0, $"the identity has format {format}, but this release only reads the formats {Format} to {ResetFormat}");
         if (lines.Length >= 7 && lines[3].StartsWith("name ", StringComparison.Ordinal)
             && Number(lines[1], "cluster ") is { } cluster && Number(lines[2], "member ") is { } member
             && Number(lines[4], "incarnation ") is { } incarnation && incarnation != 0)
@@ -99,5 +101,5 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     private static string ChecksumLine(string text) =>
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
-    private static StorageDamagedException Damaged(string path) => new(path, 0, "the file is not an identity, or its checksum is wrong");
+    private static StorageDamagedException Damaged(string path) => new(path, 0, "the identity file is malformed, or its checksum is wrong");
 }

@@ -7,8 +7,8 @@ using ActorQuorum.Log;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The file of a node that joined a cluster. It names the cluster and the members to contact until the log names them, so later starts need
-/// no <c>--join</c>. Operators can read it (docs/storage.md, "Joined").
+/// The human-readable file that records which cluster a node has joined, so that restarts do not need <c>--join</c>. It also lists the
+/// members to contact until the node's log contains the membership (docs/storage.md, "Joined").
 /// </summary>
 internal static class JoinFile
 {
@@ -40,7 +40,7 @@ internal static class JoinFile
         return file.Read(0, bytes) == bytes.Length && Parse(Encoding.UTF8.GetString(bytes)) is { } join ? join : throw Damaged(path);
     }
 
-    /// <summary>Durably writes the file. This happens before the identity is written.</summary>
+    /// <summary>Durably writes the file. Call this method before writing the identity file.</summary>
     public static void Write(IFileSystem files, string directory, ClusterJoin join)
     {
         files.CreateDirectory(directory);
@@ -54,8 +54,8 @@ internal static class JoinFile
             .Append(CultureInfo.InvariantCulture, $"self {join.Self.Value:x16}\n");
         foreach (var member in join.Members)
         {
-            text.Append(CultureInfo.InvariantCulture, $"member {member.Id.Value:x16} {OrNothing(member.Name)} {OrNothing(member.PeerAddress)} ")
-                .Append(CultureInfo.InvariantCulture, $"{OrNothing(member.ClientAddress)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"member {member.Id.Value:x16} {OrNothing(member.Name)} ")
+                .Append(CultureInfo.InvariantCulture, $"{OrNothing(member.PeerAddress)} {OrNothing(member.ClientAddress)}\n");
         }
 
         return text.Append(ChecksumLine(text.ToString())).ToString();
@@ -92,5 +92,5 @@ internal static class JoinFile
     private static string ChecksumLine(string text) =>
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
-    private static StorageDamagedException Damaged(string path) => new(path, 0, "the file has no cluster, or its checksum is wrong");
+    private static StorageDamagedException Damaged(string path) => new(path, 0, "the join file is malformed, or its checksum is wrong");
 }

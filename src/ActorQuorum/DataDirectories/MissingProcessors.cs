@@ -11,8 +11,7 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal static class MissingProcessors
 {
-    /// <summary>Lists the missing processors, each with the first entry that needs it.</summary>
-    /// <returns>A text, or null if none is missing.</returns>
+    /// <summary>Lists each missing processor with the first entry that needs it. Returns null if none is missing.</summary>
     public static string? Name(DurableState durable, IStateMachine machine)
     {
         var found = new HashSet<string>(StringComparer.Ordinal);
@@ -23,7 +22,7 @@ internal static class MissingProcessors
             _ = machine.Validate(entry.Payload, out var processor);
             if (processor is null || ProcessorSet.IsAmong(machine.Processors, processor) || !found.Add(processor)) continue;
 
-            // No build has more processors than this.
+            // Bound the length of the message. A build cannot register more processors than this anyway.
             if (named.Count < ProcessorSet.CountLimit) named.Add($"'{processor}' (entry {entry.Index})");
         }
 

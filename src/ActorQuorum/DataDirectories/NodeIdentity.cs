@@ -4,15 +4,14 @@ using ActorQuorum.Files;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Determines the identity of a node. A joining node gets it from the cluster, a node that joined earlier has it in its data directory, and
-/// all others take it from the configuration.
+/// Determines a node's identity. A joining node gets it from the cluster, a node that joined earlier reads it from its data directory,
+/// and a founder derives it from the configuration.
 /// </summary>
 internal static class NodeIdentity
 {
     /// <summary>Returns the node's identity. For a joining node, the identity is also stored on disk.</summary>
-    /// <exception cref="DataDirectoryException">The node should join, but its data directory belongs to a member of another
-    /// cluster.</exception>
-    /// <exception cref="StorageDamagedException">The file with the joined cluster is damaged.</exception>
+    /// <exception cref="DataDirectoryException">The data directory of a joining node belongs to another cluster or member.</exception>
+    /// <exception cref="StorageDamagedException">The join file is damaged.</exception>
     public static ClusterIdentity Find(IFileSystem files, NodeOptions options)
     {
         if (options.Storage == StorageKind.Memory) return ClusterIdentity.Of(options);
@@ -33,8 +32,8 @@ internal static class NodeIdentity
     }
 
     /// <summary>
-    /// Returns the node's identity after its storage was opened. A node that left its cluster to run alone has another cluster id than the
-    /// configuration, and takes the members from its log (docs/snapshots.md, "Eras").
+    /// Returns the node's identity once its storage is open. If the node has gone solo, its cluster id differs from the configured id,
+    /// and the members come from its log (docs/snapshots.md, "Eras").
     /// </summary>
     public static ClusterIdentity In(ClusterIdentity configured, NodeStorage storage)
     {
@@ -46,17 +45,18 @@ internal static class NodeIdentity
         });
         return configured with
         {
-            ClusterId = storage.ClusterId, Members = [.. others.Append(configured.Self).OrderBy(member => member.Name, StringComparer.Ordinal)],
+            ClusterId = storage.ClusterId,
+            Members = [.. others.Append(configured.Self).OrderBy(member => member.Name, StringComparer.Ordinal)],
         };
     }
 
-    /// <summary>Returns the cluster that this node joined at an earlier start, or null.</summary>
     public static ClusterJoin? JoinedBefore(IFileSystem files, NodeOptions options) =>
         options.Storage == StorageKind.Disk && IsOwned(files, options.DataDirectory) && !ResetDirectory.IsOne(files, options)
             ? JoinFile.Read(files, options.DataDirectory)
             : null;
 
-    private static bool IsSame(ClusterJoin? joined, ClusterJoin join) => joined is not null && joined.ClusterId == join.ClusterId && joined.Self == join.Self;
+    private static bool IsSame(ClusterJoin? joined, ClusterJoin join) =>
+        joined is not null && joined.ClusterId == join.ClusterId && joined.Self == join.Self;
 
     private static bool IsOwned(IFileSystem files, string directory)
     {
@@ -71,7 +71,9 @@ internal static class NodeIdentity
     }
 
     private static DataDirectoryException Taken(string directory, ClusterJoin? joined, ClusterJoin join) => new(
-        $"The data directory {directory} belongs to {(joined is null ? "a founder of a cluster" : $"member {joined.Self} of cluster {joined.ClusterId:x}")}, "
-        + $"but the node should join cluster {join.ClusterId:x} as member {join.Self}. Give it its own directory, or start it without --join, "
+        $"The data directory {directory} belongs to "
+        + $"{(joined is null ? "a founder of a cluster" : $"member {joined.Self} of cluster {joined.ClusterId:x}")}, "
+        + $"but the node was asked to join cluster {join.ClusterId:x} as member {join.Self}. "
+        + "Give it its own directory, or start it without --join, "
         + "or clear the directory with `aq reset` if you no longer need its data.");
 }

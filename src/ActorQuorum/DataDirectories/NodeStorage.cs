@@ -8,7 +8,7 @@ using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>The opened storage of a node: its identity, the recovered state and the log.</summary>
+/// <summary>A node's open storage: its identity, recovered state and log.</summary>
 internal sealed class NodeStorage : IDisposable
 {
     private const int Group = 0;
@@ -23,37 +23,36 @@ internal sealed class NodeStorage : IDisposable
         _directory = directory;
     }
 
-    /// <summary>The cluster id from the configuration, or the new one of a node that left its cluster to run alone.</summary>
+    /// <summary>The configured cluster id, or the new id if the node has gone solo.</summary>
     public ulong ClusterId { get; }
 
-    /// <summary>The random number of the data directory. Without a disk, it is the number of this process.</summary>
+    /// <summary>The incarnation of the data directory. In-memory storage gets a new incarnation each time it is opened.</summary>
     public ulong Incarnation { get; }
 
     public DurableState Durable { get; }
 
-    /// <summary>Whether the directory was reset. Then the node never founds a cluster.</summary>
+    /// <summary>Whether the directory was reset. A reset node never founds a cluster.</summary>
     public bool IsReset { get; private init; }
 
     public ILogStore Log { get; }
 
-    /// <summary>The snapshots on disk, or null for a node without a disk, which makes a snapshot only when a follower needs one.</summary>
+    /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
     public SnapshotFiles? Snapshots { get; private init; }
 
-    /// <summary>Messages about the recovery, for the node's log.</summary>
+    /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private init; } = [];
 
-    /// <summary>Opens the storage that the options describe.</summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="options">The node's settings.</param>
-    /// <param name="identity">The node's identity.</param>
-    /// <param name="newIncarnation">Returns a random number.</param>
-    /// <param name="machine">An empty state machine. It receives the state from the newest snapshot.</param>
-    /// <param name="isReplaced">Whether this process had a state before. Without a disk, the node is then a reset one.</param>
-    /// <exception cref="DataDirectoryException">The directory is locked, incomplete, or belongs to another node, or its log needs
-    /// processors that this build does not have.</exception>
+    /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="machine"/>.</summary>
+    /// <remarks>
+    /// Set <paramref name="isReplaced"/> if the process has discarded an earlier state. An in-memory node then counts as reset.
+    /// </remarks>
+    /// <exception cref="DataDirectoryException">
+    /// The directory is locked, is incomplete or belongs to another node, or its log needs processors that this build lacks.
+    /// </exception>
     /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
     public static NodeStorage Open(
-        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, IStateMachine machine, bool isReplaced = false)
+        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, IStateMachine machine,
+        bool isReplaced = false)
     {
         if (options.Storage == StorageKind.Memory)
             return new(identity.ClusterId, newIncarnation(), DurableState.Empty, new MemoryLog(), null) { IsReset = isReplaced };
@@ -72,12 +71,7 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    /// <summary>Opens the storage in a data directory.</summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="directory">The data directory.</param>
-    /// <param name="segmentSizeBytes">The size of the log's segments.</param>
-    /// <param name="machine">An empty state machine.</param>
-    /// <param name="isOwner">Whether disposing the storage also unlocks the directory.</param>
+    /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static NodeStorage Open(
         IFileSystem files, DataDirectory directory, long segmentSizeBytes, IStateMachine machine, bool isOwner = true)
     {
@@ -111,17 +105,18 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    /// <summary>Throws if a processor is missing. Otherwise the node would fail later, when it applies the first entry for it.</summary>
+    /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
     private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, IStateMachine machine)
     {
         if (MissingProcessors.Name(storage.Durable, machine) is not { } missing) return;
         storage.Log.Dispose();
         throw new DataDirectoryException(
-            $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. Without them, the state of {name} would differ "
-            + "from the other members. Start it with the same build as the others. If they no longer have the processor, "
+            $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
+            + $"Without them, the state of {name} would differ from the other members. "
+            + "Start it with the same build as the others. If they no longer have the processor, "
             + "reset this node, so that it copies their state.");
     }
 
-    /// <summary>Unlocks the directory. The writer of the log closes the log.</summary>
+    /// <summary>Unlocks the directory. It does not close the log, which the log writer owns.</summary>
     public void Dispose() => _directory?.Dispose();
 }

@@ -33,31 +33,31 @@ internal sealed class OfflineNodeStore : IDisposable
         if (options.Storage == StorageKind.Memory)
             throw new DataDirectoryException($"{options.Name} stores nothing on disk (storage = memory). Restart it instead.");
 
-        // A node that joined got its ids from the cluster. Its configuration only has its own name.
+        // A node that joined got its ids from the cluster, so they cannot be derived from its configuration.
         ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
         ClusterIdentity configured = ClusterIdentity.Of(options with { Join = joined });
         DataDirectory directory = DataDirectory.OpenStopped(files, options.DataDirectory);
         IdentityFile identity = directory.Identity;
 
-        // If a reset node dies while it joins another cluster, its two files can name different clusters. The next start repairs that.
+        // If a reset node crashes while joining another cluster, its join file and identity file can disagree. The next start fixes that.
         bool isBetween = identity.IsReset && joined is not null && identity.MemberName == configured.Self.Name;
         if (isBetween || (identity.Member == configured.Self.Id && identity.ConfiguredAs == configured.ClusterId))
             return new OfflineNodeStore(files, directory, configured, options.Log.SegmentSizeBytes);
         directory.Dispose();
         throw new DataDirectoryException(
-            $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) of cluster {identity.ConfiguredAs:x16}, "
-            + $"but the configuration names member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}.");
+            $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) "
+            + $"of cluster {identity.ConfiguredAs:x16}, but the configuration specifies "
+            + $"member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}.");
     }
 
     /// <summary>
-    /// Clears the log, the term and the vote. The node gets a new incarnation, so it follows and cannot vote until its cluster accepts it
-    /// again. It never founds a cluster. If it had left its cluster to run alone, it returns to the configured one. It can also join
-    /// another cluster.
+    /// Clears the log, the term and the vote. The node gets a new incarnation, so it is a non-voting follower until its cluster accepts
+    /// it again. It never founds a cluster, but can join a different one. A solo node returns to its configured cluster.
     /// </summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
     public void Reset(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ConfiguredAs);
 
-    /// <summary>As <see cref="Reset"/>, but the node stays in its current cluster.</summary>
+    /// <summary>Like <see cref="Reset"/>, but a solo node stays in its current cluster.</summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
     public void Repair(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ClusterId);
 
@@ -78,29 +78,26 @@ internal sealed class OfflineNodeStore : IDisposable
     public IdentityFile MakeSolo(StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
     {
         if (stored.LastIndex == 0)
-            throw new DataDirectoryException($"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
+            throw new DataDirectoryException(
+                $"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
         IdentityFile identity = Identity with
         {
-            ClusterId = DataDirectory.Draw(newClusterId), Incarnation = DataDirectory.Draw(newIncarnation), Era = Identity.Era + 1, IsReset = false,
+            ClusterId = DataDirectory.Draw(newClusterId),
+            Incarnation = DataDirectory.Draw(newIncarnation),
+            Era = Identity.Era + 1,
+            IsReset = false,
         };
         MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now);
         return identity;
     }
 
     /// <summary>
-    /// Creates a data directory from a snapshot. The node becomes a cluster of one with a new cluster id and a higher term. Other members
-    /// can be added.
+    /// Creates a data directory from a snapshot, and closes the snapshot file. The directory must be empty or missing. The node becomes
+    /// a single-node cluster with a new cluster id and a higher term. Other members can be added afterwards.
     /// </summary>
-    /// <param name="files">The file system.</param>
-    /// <param name="snapshot">The snapshot. This method closes it.</param>
-    /// <param name="path">The snapshot's path, for errors.</param>
-    /// <param name="options">The settings of the new node. Its data directory must be empty or missing.</param>
-    /// <param name="newIncarnation">Returns a random number for the directory.</param>
-    /// <param name="newClusterId">Returns a random cluster id.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The head of the snapshot, and the identity of the new directory.</returns>
     public static (SnapshotHead Head, IdentityFile Identity) Restore(
-        IFileSystem files, IFile snapshot, string path, NodeOptions options, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
+        IFileSystem files, IFile snapshot, string path, NodeOptions options,
+        Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
     {
         var machine = new KeyValueStore();
         SnapshotHead head = ReadWhole(snapshot, path, machine);
@@ -109,14 +106,16 @@ internal sealed class OfflineNodeStore : IDisposable
         if (files.List(options.DataDirectory).Contains(IdentityFile.Name))
         {
             throw new DataDirectoryException(
-                $"{options.DataDirectory} is already the data directory of a node. Choose a new directory, or move this one away. Nothing was changed.");
+                $"{options.DataDirectory} is already the data directory of a node. "
+                + "Choose a new directory, or move this one away. Nothing was changed.");
         }
 
         // A log without an identity may still be needed, so a directory with unknown content is never overwritten.
         if (files.ListDirectories(options.DataDirectory).Count > 0 || !files.List(options.DataDirectory).All(DataDirectory.IsOfLock))
         {
             throw new DataDirectoryException(
-                $"{options.DataDirectory} is not empty, and may contain a node's log. Choose a new directory, or move this one away. Nothing was changed.");
+                $"{options.DataDirectory} is not empty, and may contain a node's log. "
+                + "Choose a new directory, or move this one away. Nothing was changed.");
         }
 
         ClusterIdentity configured = ClusterIdentity.Of(options);
@@ -129,7 +128,8 @@ internal sealed class OfflineNodeStore : IDisposable
         {
             Base = new LogBase(head.Metadata.Index, head.Metadata.Term, IsReset: false), Snapshot = head.Metadata,
         };
-        MakeSoloDirectory(files, options.DataDirectory, identity, configured.Self, new StoredState(machine, held), options.Log.SegmentSizeBytes, now);
+        MakeSoloDirectory(
+            files, options.DataDirectory, identity, configured.Self, new StoredState(machine, held), options.Log.SegmentSizeBytes, now);
         return (head, identity);
     }
 
@@ -139,7 +139,7 @@ internal sealed class OfflineNodeStore : IDisposable
         Identity with { ClusterId = clusterId, Incarnation = DataDirectory.Draw(newIncarnation), Era = Identity.Era + 1, IsReset = true },
         _segmentSizeBytes);
 
-    /// <summary>Reads a snapshot that was copied from elsewhere. Checks all checksums and the hash.</summary>
+    /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>
     private static SnapshotHead ReadWhole(IFile file, string path, KeyValueStore machine)
     {
         using var reader = new SnapshotReader(file, path, withHash: true);
@@ -153,19 +153,21 @@ internal sealed class OfflineNodeStore : IDisposable
     public void Dispose() => _directory.Dispose();
 
     private static void MakeSoloDirectory(
-        IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored, long segmentSizeBytes, DateTimeOffset now)
+        IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
+        long segmentSizeBytes, DateTimeOffset now)
     {
         DurableState alone = ClusterOfOne.Of(
-            stored.Durable, new Voter(identity.Member, identity.Incarnation), new MemberContact(self.Name, self.PeerAddress, self.ClientAddress));
+            stored.Durable,
+            new Voter(identity.Member, identity.Incarnation),
+            new MemberContact(self.Name, self.PeerAddress, self.ClientAddress));
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, alone, now);
     }
 
-    /// <summary>The content of a stopped node.</summary>
-    /// <param name="Snapshot">The state in its newest snapshot; empty if there is none.</param>
+    /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
     /// <param name="Durable">The log, the term, the vote and the identity.</param>
     internal sealed record StoredState(KeyValueStore Snapshot, DurableState Durable)
     {
-        /// <summary>Entries up to here are certainly committed. Later ones may be.</summary>
+        /// <summary>The last index known to be committed. Later entries may be committed too.</summary>
         public long CommittedIndex => Durable.Snapshot.Index;
 
         public long LastIndex => Durable.LastIndex;

@@ -5,12 +5,11 @@ using ActorQuorum.Log;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Finds data directories that were reset and are still empty (docs/reference/command-line.md). Such a node can return to its cluster
-/// or join another one. As soon as the directory has data, it can no longer be moved to another cluster.
+/// Handles data directories that were reset and are still empty (docs/reference/command-line.md). Their node can return to its cluster
+/// or join a different one. Once the directory contains data, it can no longer be assigned to a different cluster.
 /// </summary>
 internal static class ResetDirectory
 {
-    /// <summary>Whether the node's data directory was reset and is still empty.</summary>
     /// <exception cref="DataDirectoryException">The directory was reset, but its node is running.</exception>
     public static bool IsOne(IFileSystem files, NodeOptions options)
     {
@@ -20,7 +19,7 @@ internal static class ResetDirectory
     }
 
     /// <summary>
-    /// Moves a reset directory to the cluster that its node joins, by starting a new era. Other directories stay unchanged.
+    /// Starts a new era that belongs to the cluster being joined. Does nothing unless the directory was reset and is still empty.
     /// </summary>
     public static void HandOver(IFileSystem files, NodeOptions options, ClusterJoin join)
     {
@@ -42,7 +41,10 @@ internal static class ResetDirectory
         if (!files.List(directory.LogDirectory).Any(name => SegmentHeader.NumberOf(name) is not null)) return false;
         using var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
         {
-            ClusterId = identity.ClusterId, Member = identity.Member, Incarnation = identity.Incarnation, SegmentSizeBytes = segmentSizeBytes,
+            ClusterId = identity.ClusterId,
+            Member = identity.Member,
+            Incarnation = identity.Incarnation,
+            SegmentSizeBytes = segmentSizeBytes,
         }, out var recovered);
         var isEmpty = recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
         return isEmpty && FilesIn(files, directory.SnapshotDirectory).All(name => !name.EndsWith(".snap", StringComparison.Ordinal));

@@ -13,7 +13,7 @@ internal enum DiskSpace
     VeryLow,
 }
 
-/// <summary>Measures the free space of a disk. It asks the operating system only once a second.</summary>
+/// <summary>Measures free disk space. The result is cached for one second.</summary>
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
@@ -27,7 +27,6 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     public static DiskSpace SpaceOf(long freeBytes, long reserveBytes) =>
         freeBytes >= reserveBytes ? DiskSpace.Enough : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
 
-    /// <summary>Returns the free space. The answer can be a second old.</summary>
     public DiskSpace Measure()
     {
         if (_lastAsked is { } asked && time.GetElapsedTime(asked) < Period) return _space;

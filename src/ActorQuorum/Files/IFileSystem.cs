@@ -1,6 +1,6 @@
 namespace ActorQuorum.Files;
 
-/// <summary>The file operations that the log and snapshots need. The simulator replaces them with a faulty disk.</summary>
+/// <summary>The file operations that the log and snapshots need. The simulator's implementation injects disk faults.</summary>
 internal interface IFileSystem
 {
     /// <summary>Durably creates <paramref name="directory"/> and its missing parents.</summary>
@@ -20,7 +20,7 @@ internal interface IFileSystem
     IFile Open(string path, bool create);
 
     /// <summary>
-    /// Renames a file within its directory, and replaces an existing one. Durable only after <see cref="FlushDirectory"/>.
+    /// Renames a file within its directory, overwriting the target if it exists. Durable only after <see cref="FlushDirectory"/>.
     /// </summary>
     void Rename(string from, string to);
 
@@ -30,7 +30,6 @@ internal interface IFileSystem
     /// <summary>Makes the creations, renames and deletions in <paramref name="directory"/> durable.</summary>
     void FlushDirectory(string directory);
 
-    /// <summary>Returns the free space on the disk of <paramref name="directory"/>, in bytes.</summary>
     long FreeBytes(string directory);
 
     /// <summary>
@@ -42,7 +41,7 @@ internal interface IFileSystem
 
 internal interface IFile : IDisposable
 {
-    /// <summary>The length of the file in bytes, without prepared zeros.</summary>
+    /// <summary>The length of the file in bytes, excluding preallocated space.</summary>
     long Length { get; }
 
     /// <summary>Appends bytes. They are durable only after <see cref="Flush"/>. A failed call may have written some of them.</summary>
@@ -50,16 +49,16 @@ internal interface IFile : IDisposable
     void Append(ReadOnlySpan<byte> bytes);
 
     /// <summary>
-    /// Writes zeros after the end of the content. Later appends overwrite them, so the file's size does not change and a flush only writes
-    /// data. After a crash, the zeros can be part of the file. Does nothing if the disk is full.
+    /// Preallocates space by writing zeros after the content. Later appends overwrite the zeros without changing the file size, so a
+    /// flush does not have to write metadata. After a crash, the file may still end with the zeros. Does nothing if the disk is full.
     /// </summary>
     void Prepare(int bytes);
 
-    /// <summary>Removes the remaining prepared zeros. Durable only after <see cref="Flush"/>.</summary>
+    /// <summary>Removes unused preallocated space. Durable only after <see cref="Flush"/>.</summary>
     void Trim();
 
     /// <summary>
-    /// Reads at <paramref name="offset"/>. Returns the number of bytes read, which is smaller than requested only at the end.
+    /// Reads at <paramref name="offset"/>. Returns the number of bytes read, which is less than requested only at the end of the file.
     /// </summary>
     int Read(long offset, Span<byte> into);
 

@@ -58,7 +58,7 @@ internal sealed class LocalFile : IFile
         }
         catch (DiskFullException)
         {
-            // Without the zeros, there may be enough space for the next append.
+            // Release the partial preallocation. The next append may still fit.
             Trim();
         }
     }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Files;
 
 /// <summary>
-/// Files in memory, for a node without a disk. They hold a snapshot while it is sent. One thread can write while others read.
+/// An in-memory file system, in which a node without a disk keeps a snapshot while sending it. One thread can write while others read.
 /// </summary>
 internal sealed class MemoryFiles : IFileSystem
 {
@@ -62,9 +62,9 @@ internal sealed class MemoryFiles : IFileSystem
 
     public long FreeBytes(string directory) => long.MaxValue;
 
-    public IDisposable? TryLock(string path) => throw new NotSupportedException("The memory of a process needs no lock.");
+    public IDisposable? TryLock(string path) => throw new NotSupportedException("In-memory files cannot be locked.");
 
-    /// <summary>Stores the content in pieces, because one array has a size limit and would be copied when it grows.</summary>
+    /// <summary>Stores the content in chunks, because a single array has a size limit and must be copied to grow.</summary>
     private sealed class Content
     {
         private const int PieceBytes = 1 << 20;

@@ -24,19 +24,19 @@ internal static partial class PlatformCalls
 
         while (FDataSync(file) != 0)
         {
-            // An interrupted call was not finished and can be repeated. Every other failure is final.
+            // Retry after EINTR. Any other failure is fatal.
             int error = Marshal.GetLastPInvokeError();
             if (error != Interrupted)
                 throw new IOException($"Flushing {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
         }
     }
 
-    /// <summary>Makes the names in a directory durable. Windows needs no such call, because NTFS journals them.</summary>
+    /// <summary>Makes a directory's entries durable. This is unnecessary on Windows, because NTFS journals them.</summary>
     public static void FlushDirectory(string directory)
     {
         if (OperatingSystem.IsWindows())
             return;
-        // .NET refuses to open a directory. Flags 0 means read-only on every Unix.
+        // .NET cannot open a handle to a directory. The flags value 0 is O_RDONLY on every Unix.
         using SafeFileHandle handle = Open(directory, 0);
         if (handle.IsInvalid)
         {

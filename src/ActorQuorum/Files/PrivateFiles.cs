@@ -3,7 +3,7 @@ using System.Globalization;
 namespace ActorQuorum.Files;
 
 /// <summary>
-/// Creates files and directories that only their owner can use. Windows has no such modes: files get the access list of their directory.
+/// Creates files and directories that only their owner can access. On Windows, they inherit the ACL of the parent directory instead.
 /// </summary>
 internal static class PrivateFiles
 {
@@ -13,7 +13,7 @@ internal static class PrivateFiles
         UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
-    /// <summary>Opens a file for reading and writing, without a buffer. A file that this call creates is private.</summary>
+    /// <summary>Opens a file for unbuffered reading and writing. A newly created file is accessible only to its owner.</summary>
     public static FileStream Open(string path, FileMode mode, FileShare share)
     {
         var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share, BufferSize = 0 };
@@ -28,7 +28,7 @@ internal static class PrivateFiles
         else Directory.CreateDirectory(path, DirectoryPermissions);
     }
 
-    /// <summary>Returns a warning with the remedy if other users can access an existing data directory. Otherwise returns null.</summary>
+    /// <summary>Returns a warning if other users can access an existing data directory; otherwise, null.</summary>
     public static string? FindExposure(string directory)
     {
         if (OperatingSystem.IsWindows() || !Directory.Exists(directory)) return null;
@@ -37,6 +37,7 @@ internal static class PrivateFiles
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"Other users can access the data directory {directory} (mode {Convert.ToString((int)mode, 8)}). Run: chmod -R go= '{Path.GetFullPath(directory)}'");
+                $"Other users can access the data directory {directory} (mode {Convert.ToString((int)mode, 8)}). "
+                + $"Run: chmod -R go= '{Path.GetFullPath(directory)}'");
     }
 }

@@ -5,8 +5,6 @@ internal sealed class LeaderScope
 {
     private LeaderTerm? _term;
 
-    /// <summary>The term.</summary>
-    /// <exception cref="InvalidOperationException">The scope does not belong to a leader service.</exception>
     public LeaderTerm Term
     {
         get => _term ?? throw new InvalidOperationException(

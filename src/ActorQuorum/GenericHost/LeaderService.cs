@@ -5,15 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Runs a hosted service while this node is the leader. Each start gets a new scope and a new instance. A service that fails starts again after a
-/// pause.
+/// Runs a hosted service while this node is the leader. Each run gets a new scope and a new instance. A failed service is
+/// restarted with exponential backoff.
 /// </summary>
-/// <typeparam name="T">The hosted service.</typeparam>
-/// <param name="node">The node.</param>
-/// <param name="scopes">Creates the scopes.</param>
-/// <param name="log">Logs the starts, the stops and the errors.</param>
-/// <param name="time">Measures the pauses.</param>
-internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory scopes, ILogger<LeaderService<T>> log, TimeProvider? time = null)
+internal sealed class LeaderService<T>(
+    QuorumNode node, IServiceScopeFactory scopes, ILogger<LeaderService<T>> log, TimeProvider? time = null)
     : BackgroundService
     where T : class, IHostedService
 {
@@ -36,19 +32,21 @@ internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory sco
             var error = await RunOnceAsync(term, leading).ConfigureAwait(false);
             if (error is null || leading.IsCancellationRequested)
             {
-                if (error is null or OperationCanceledException) log.LogInformation("{Service} has ended in term {Term}", typeof(T).Name, term.Number);
-                else log.LogError(error, "{Service} failed while it stopped in term {Term}", typeof(T).Name, term.Number);
+                if (error is null or OperationCanceledException)
+                    log.LogInformation("{Service} has ended in term {Term}", typeof(T).Name, term.Number);
+                else
+                    log.LogError(error, "{Service} failed while stopping in term {Term}", typeof(T).Name, term.Number);
                 return;
             }
 
             if (_time.GetElapsedTime(startTime) > s_maxPause) pause = s_firstPause;
-            log.LogError(error, "{Service} failed, and starts again in {Pause} s", typeof(T).Name, pause.TotalSeconds);
+            log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
             await Task.Delay(pause, _time, leading).ConfigureAwait(false);
             pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
         }
     }
 
-    /// <summary>Runs a new instance of the service until it ends or the token is cancelled. Returns its error, or null.</summary>
+    /// <summary>Runs a new instance of the service until it completes or is cancelled. Returns its exception, if any.</summary>
     private async Task<Exception?> RunOnceAsync(LeaderTerm term, CancellationToken leading)
     {
         try
@@ -62,19 +60,19 @@ internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory sco
             }
             catch when (service is BackgroundService { ExecuteTask: { } started })
             {
-                // The base class has started the work before its override failed.
+                // The StartAsync override threw after base.StartAsync had already started the work.
                 await EndAsync(service, started).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 throw;
             }
 
-            // Only a BackgroundService shows when it ends. Others run until they are stopped.
+            // Only a BackgroundService exposes its completion. Other services run until they are stopped.
             var work = (service as BackgroundService)?.ExecuteTask ?? Task.Delay(Timeout.InfiniteTimeSpan, leading);
             await work.WaitAsync(leading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await EndAsync(service, work).ConfigureAwait(false);
             await work.ConfigureAwait(false);
             return null;
         }
-#pragma warning disable CA1031 // An error of the service must not stop the program.
+#pragma warning disable CA1031 // An exception in the service must not stop the application.
         catch (Exception error)
 #pragma warning restore CA1031
         {
@@ -82,7 +80,7 @@ internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory sco
         }
     }
 
-    /// <summary>Stops the service, and waits until its work has ended. Otherwise the work would use services that are disposed.</summary>
+    /// <summary>Stops the service and waits for its work, which would otherwise go on to use disposed services.</summary>
     private async Task EndAsync(T service, Task work)
     {
         try
@@ -91,12 +89,12 @@ internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory sco
         }
         finally
         {
-            // The work can continue although the stop has failed.
+            // The work may still be running if StopAsync threw.
             await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Stops the service, and waits until it has ended. It must not start again before.</summary>
+    /// <summary>Keeps waiting even after the timeout, because two instances of the service must not overlap.</summary>
     private async Task StopAsync(T service)
     {
         var stop = service.StopAsync(CancellationToken.None);
@@ -107,7 +105,8 @@ internal sealed class LeaderService<T>(QuorumNode node, IServiceScopeFactory sco
         catch (TimeoutException) when (!stop.IsCompleted)
         {
             log.LogWarning(
-                "{Service} still runs {Seconds} s after its cancellation. Another node can start it now. Make it observe its cancellation token",
+                "{Service} is still running {Seconds} s after its cancellation. Another node can start it now. "
+                + "Make it observe its cancellation token",
                 typeof(T).Name, s_stopTimeout.TotalSeconds);
             await stop.ConfigureAwait(false);
         }

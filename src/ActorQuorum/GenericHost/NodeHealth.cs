@@ -2,13 +2,14 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>The health of a node, for the health checks of different hosts.</summary>
+/// <summary>The health check logic shared by the hosting integrations.</summary>
 internal static class NodeHealth
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Checks that the node can serve requests: it reaches a leader, and has applied the log up to this moment.</summary>
-    public static async Task<HealthCheckResult> CheckReadyAsync(QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
+    /// <summary>Checks that the node can reach a leader and has caught up with the log.</summary>
+    public static async Task<HealthCheckResult> CheckReadyAsync(
+        QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(s_timeout);

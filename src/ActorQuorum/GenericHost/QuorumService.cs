@@ -19,9 +19,11 @@ internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, ISer
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await ((Task)node.HandOverAsync(s_handOverTimeout)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)node.HandOverAsync(s_handOverTimeout))
+            .WaitAsync(cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // If the disk hangs, the node cannot stop, but the host must.
+        // A hung disk prevents the node from stopping, but must not block the host's shutdown.
         await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 

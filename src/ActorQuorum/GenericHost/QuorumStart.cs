@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Starts the node when a service first needs it. The host creates all services before it starts any, so the node must be started here to
-/// be running when it is injected. This blocks until the log is read, which the host would have to wait for anyway.
+/// Starts the node when it is first resolved. A hosted service would start it too late, because the host constructs all services
+/// before starting any. This blocks until the log has been read, which the host would have to wait for anyway.
 /// </summary>
 internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IServiceProvider services)
 {
@@ -15,7 +15,7 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
     {
         var loggers = services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
 
-        // Start on the thread pool, so that a synchronization context of the program cannot cause a deadlock.
+        // Start on the thread pool, so that the application's synchronization context cannot cause a deadlock.
         return Task.Run(() => QuorumNode.StartAsync(options, builder, loggers, CancellationToken.None)).GetAwaiter().GetResult();
     });
 

@@ -12,7 +12,7 @@ namespace ActorQuorum.Hosting;
 /// <summary>
 /// The mailbox of the node's actors and of Akka.Remote's actors. It is unbounded, and counts messages from peers in
 /// <see cref="InboundLoad"/>. With <c>refuse-auto-received = on</c> it drops messages such as <see cref="PoisonPill"/> and
-/// <see cref="Identify"/>: nothing outside may stop a node's actor, and a message that the actor never sees would keep its turn open.
+/// <see cref="Identify"/>. External code must not stop a node's actor, and a message that bypasses Receive would leave a turn open.
 /// </summary>
 internal sealed class ActorMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<ActorMailbox.Queue>
@@ -50,7 +50,7 @@ internal sealed class ActorMailbox(Settings settings, Config config)
             while (TryDequeue(out var envelope)) deadletters.Enqueue(owner, envelope);
         }
 
-        /// <summary>The size of a message from a peer; negative for any other.</summary>
+        /// <summary>Returns the size of a message from a peer, or -1 for a local message.</summary>
         private static int SizeOf(object message) => message switch
         {
             InboundPayload frame => frame.Payload.Length,

@@ -5,7 +5,7 @@ using Akka.Dispatch;
 namespace ActorQuorum.Hosting;
 
 /// <summary>A thread that runs the actors of one dispatcher, and sleeps in the kernel when there is nothing to run.</summary>
-#pragma warning disable CA1001 // Late work may still set _wake, so its finalizer releases it.
+#pragma warning disable CA1001 // Work queued after shutdown may still set _wake, so it is left to the finalizer.
 internal sealed class ActorThread : ExecutorService
 #pragma warning restore CA1001
 {
@@ -15,9 +15,6 @@ internal sealed class ActorThread : ExecutorService
     private int _isAsleep;
     private volatile bool _isStopping;
 
-    /// <summary>Starts the thread.</summary>
-    /// <param name="id">The dispatcher's name; the thread has it too.</param>
-    /// <param name="onError">Receives exceptions of the work. The thread continues.</param>
     public ActorThread(string id, Action<Exception> onError)
         : base(id)
     {
@@ -29,7 +26,7 @@ internal sealed class ActorThread : ExecutorService
     {
         _ready.Enqueue(run);
 
-        // The queue must be written before _isAsleep is read: the thread does the opposite before it sleeps.
+        // Enqueue before reading _isAsleep. The thread sets _isAsleep before checking the queue, so no wake-up is lost.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _isAsleep) != 0 && Interlocked.Exchange(ref _isAsleep, 0) != 0) _wake.Set();
     }
@@ -57,7 +54,7 @@ internal sealed class ActorThread : ExecutorService
         {
             work.Run();
         }
-#pragma warning disable CA1031 // The thread must survive the actors that it runs.
+#pragma warning disable CA1031 // An exception in an actor must not terminate the thread.
         catch (Exception cause)
 #pragma warning restore CA1031
         {
@@ -67,8 +64,9 @@ internal sealed class ActorThread : ExecutorService
 }
 
 /// <summary>Gives a dispatcher an <see cref="ActorThread"/>. Akka creates it from the configuration.</summary>
-internal sealed class ActorThreadExecutor(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
+internal sealed class ActorThreadExecutor(Config config, IDispatcherPrerequisites prerequisites)
+    : ExecutorServiceConfigurator(config, prerequisites)
 {
-    public override ExecutorService Produce(string id) =>
-        new ActorThread(id, Prerequisites.Settings.Setup.Get<EventLoops>() is { HasValue: true } loops ? loops.Value.OnError : static _ => { });
+    public override ExecutorService Produce(string id) => new ActorThread(
+        id, Prerequisites.Settings.Setup.Get<EventLoops>() is { HasValue: true } loops ? loops.Value.OnError : static _ => { });
 }

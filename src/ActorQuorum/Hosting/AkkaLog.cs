@@ -6,8 +6,8 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Writes Akka's log lines to the node's log, on the thread that logs. A logger that is an actor would delay the start of the system.
-/// Akka.Remote logs warnings with stack traces several times per second while a member is down, so these become debug lines.
+/// Writes Akka's log events to the node's log on the calling thread. An actor-based logger would slow down startup.
+/// Akka.Remote's events are demoted to debug level, because it logs several warnings per second while a member is down.
 /// </summary>
 internal sealed class AkkaLog : MinimalLogger
 {
@@ -17,7 +17,7 @@ internal sealed class AkkaLog : MinimalLogger
     private readonly List<LogEvent> _early = [];
     private ILoggerFactory? _loggers;
 
-    /// <summary>Sets the log to write to. Akka creates the logger before that, so earlier lines wait here.</summary>
+    /// <summary>Sets the target log, and writes the events buffered since Akka created this logger.</summary>
     public void Attach(ILoggerFactory loggers)
     {
         lock (_gate)
@@ -65,8 +65,7 @@ internal sealed class AkkaLog : MinimalLogger
         || line.LogSource.StartsWith("remoting", StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether this line reports a message that was too large or could not be read. No other line reports it, because Akka keeps the
-    /// connection.
+    /// Whether the event reports an oversized or unreadable message. Akka keeps the connection open, so nothing else reports this.
     /// </summary>
     private static bool IsLostMessage(LogEvent line) =>
         line.Cause is not null && line.LogClass?.Name is "EndpointWriter" or "EndpointReader" && line.LogLevel() >= AkkaLevel.WarningLevel;

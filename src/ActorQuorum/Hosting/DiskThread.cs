@@ -8,7 +8,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     private readonly NodeLifetime _lifetime;
     private readonly Thread _thread;
 
-    /// <summary>Unlike a SemaphoreSlim, an event does not spin. A flush takes longer than any spinning.</summary>
+    /// <summary>Not a SemaphoreSlim, whose spinning would waste CPU time on waits as long as a flush.</summary>
     private readonly AutoResetEvent _hasJob = new(false);
     private (Action Write, Action Flush, Action Done) _job;
     private volatile bool _isDisposed;
@@ -27,7 +27,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         _hasJob.Set();
     }
 
-    /// <summary>Waits for the current job, and accepts no others.</summary>
+    /// <summary>Waits for the current job to finish. Later jobs are ignored.</summary>
     public void Dispose()
     {
         if (_isDisposed) return;

@@ -8,7 +8,7 @@ namespace ActorQuorum.Hosting;
 /// </summary>
 internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
 {
-    // Limits how long the work of AfterPass waits under constant load.
+    // Limits how long AfterPass actions wait under constant load.
     private const int RunsPerPass = 64;
 
     [ThreadStatic]
@@ -16,7 +16,7 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
 
     private readonly ConcurrentQueue<IRunnable> _ready = new();
 
-    // Only the running loop uses these two.
+    // These two lists are accessed only from the loop.
     private List<Action> _afterPass = [];
     private List<Action> _afterPassSpare = [];
     private int _isScheduled;
@@ -31,7 +31,7 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// Runs an action once, when no other work is ready or after a limited number of runs. Only work of the loop can call this.
+    /// Runs an action at the end of the current pass, when the queue is empty or the run limit is reached. Call only from the loop.
     /// </summary>
     public void AfterPass(Action action) => _afterPass.Add(action);
 
@@ -44,7 +44,7 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
 
         s_current = null;
 
-        // Work that was queued before this line has not scheduled the loop, so the queue is read once more.
+        // Work queued while the flag was still set did not schedule the loop, so check the queue again after clearing the flag.
         Interlocked.Exchange(ref _isScheduled, 0);
         if (!_ready.IsEmpty) Schedule();
     }
@@ -54,8 +54,7 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
         if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    /// <summary>Runs what is ready, up to a limit.</summary>
-    /// <returns>Whether there was anything to do.</returns>
+    /// <summary>Runs queued work up to the limit. Returns false if there was none.</summary>
     private bool RunPass()
     {
         var runs = 0;

@@ -10,15 +10,15 @@ internal sealed class EventLoops(Action<Exception> onError) : Setup
 {
     private readonly ConcurrentDictionary<string, Lazy<EventLoop>> _loops = new(StringComparer.Ordinal);
 
-    /// <summary>Receives exceptions that leave an actor's mailbox.</summary>
+    /// <summary>Receives exceptions that escape from an actor's mailbox.</summary>
     public Action<Exception> OnError => onError;
 
-    /// <summary>Returns the loop of a name, and starts it on first use.</summary>
+    /// <summary>Returns the named loop, creating it on first use.</summary>
     public EventLoop Get(string name) =>
         _loops.GetOrAdd(name, static (key, onError) => new Lazy<EventLoop>(() => new EventLoop(onError)), onError).Value;
 }
 
-/// <summary>Runs a dispatcher on the event loop named by its setting <c>event-loop</c>. Dispatchers can share a loop.</summary>
+/// <summary>Runs a dispatcher on the loop specified by its <c>event-loop</c> setting. Dispatchers can share a loop.</summary>
 internal sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
@@ -33,7 +33,7 @@ internal sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites 
     {
         public override void Execute(IRunnable run) => loop.Execute(run);
 
-        // The loop serves other dispatchers, and may serve this one again. It ends with the actor system.
+        // Nothing to shut down: the loop is shared with other dispatchers and lives as long as the actor system.
         public override void Shutdown()
         {
         }

@@ -13,7 +13,7 @@ internal static class NodeSystem
 
     /// <summary>Creates the system and listens for peers.</summary>
     /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
-    /// <exception cref="InvalidOperationException">The <c>akka { }</c> section has a value that cannot work.</exception>
+    /// <exception cref="InvalidOperationException">The <c>akka { }</c> section contains an unsupported value.</exception>
     public static ActorSystem Create(NodeSystemOptions options)
     {
         var settings = NodeSystemSettings.Of(options);
@@ -37,13 +37,14 @@ internal static class NodeSystem
             if (Find<InsecurePeersException>(cause) is { } insecure) throw insecure;
             if (Find<IOException>(cause) is { InnerException: SocketException socket } taken) throw new IOException(taken.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
-            throw new InvalidOperationException($"The node's actor system cannot start: {reason}. Check the akka section of the configuration file.", cause);
+            throw new InvalidOperationException(
+                $"The node's actor system cannot start: {reason}. Check the akka section of the configuration file.", cause);
         }
     }
 
     private static void Log(Microsoft.Extensions.Logging.ILoggerFactory loggers, Exception cause) =>
         Microsoft.Extensions.Logging.LoggerExtensions.LogError(
-            loggers.CreateLogger(typeof(EventLoop).FullName!), cause, "An exception left an actor's mailbox");
+            loggers.CreateLogger(typeof(EventLoop).FullName!), cause, "Unhandled exception in an actor's mailbox");
 
     private static T? Find<T>(Exception? cause)
         where T : Exception => cause switch

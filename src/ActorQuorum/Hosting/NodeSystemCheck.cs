@@ -4,7 +4,7 @@ using Akka.Configuration;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Rejects settings that would break a node. Akka itself would lose messages, or create objects of types that the sender chooses.
+/// Rejects settings that would break a node, for example by letting Akka drop messages or instantiate types chosen by the sender.
 /// </summary>
 internal static class NodeSystemCheck
 {
@@ -17,8 +17,6 @@ internal static class NodeSystemCheck
         "akka.actor.serializers.primitive", "akka.actor.serializers.akka-system-msg",
     ];
 
-    /// <summary>Checks the settings before the system is created.</summary>
-    /// <exception cref="InvalidOperationException">A setting cannot work. The text names it.</exception>
     public static void Check(Config settings, LimitOptions limits)
     {
         foreach (var path in Fixed)

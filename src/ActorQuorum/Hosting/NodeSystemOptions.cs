@@ -11,25 +11,23 @@ internal sealed record NodeSystemOptions
     /// <summary>The address at which the other members reach this one. With port zero, the system chooses a port.</summary>
     public required HostAndPort Address { get; init; }
 
-    /// <summary>The address to listen on; null for the same address.</summary>
+    /// <summary>The address to listen on. Defaults to <see cref="Address"/>.</summary>
     public HostAndPort? Listen { get; init; }
 
     /// <summary>A socket that is already listening. The system closes it.</summary>
     public Socket? Listening { get; init; }
 
-    /// <summary>Whether to listen beyond this machine without TLS.</summary>
+    /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
     public bool IsInsecure { get; init; }
 
-    /// <summary>The threads that run the actors.</summary>
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 
     /// <summary>Whether the StorageActor has its own thread, because users' processors run on it.</summary>
     public bool HasStorageThread { get; init; }
 
-    /// <summary>The limits for frames and for waiting messages.</summary>
     public LimitOptions Limits { get; init; } = new();
 
-    /// <summary>The <c>akka { }</c> section of the node's file; null for none.</summary>
+    /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>
     public Config? Akka { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }

@@ -10,7 +10,7 @@ internal static class NodeSystemSettings
     /// <summary>Room for the actor's path and Akka's envelopes around a message of <c>limits.frame-size</c>.</summary>
     public const int EnvelopeBytes = 64 << 10;
 
-    // The queue of a connection is one array.
+    // A connection's send queue must fit in a single array.
     private const long SendQueueLimitBytes = 1L << 30;
 
     private const string Resource = "NodeSystem.conf";
@@ -35,7 +35,7 @@ internal static class NodeSystemSettings
         var ofNode = ConfigurationFactory.ParseString(text.ToString()).WithFallback(Defaults);
         var settings = (options.Akka ?? Config.Empty).WithFallback(ofNode);
 
-        // Akka starts this logger first. It has its own level.
+        // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
         return ConfigurationFactory.ParseString($"akka.stdout-loglevel = {settings.GetString("akka.loglevel")}").WithFallback(settings);
     }
 
@@ -58,12 +58,12 @@ internal static class NodeSystemSettings
     }
 
     /// <summary>
-    /// The size for everything that the actors send in one pass of the event loop: a leader's full append window, or all requests that a
-    /// follower forwards to a new leader. One more frame leaves room for the rest.
+    /// Sizes the queue for the most that the actors can send in one pass of the event loop: a leader's full append window, or all
+    /// requests that a follower forwards to a new leader. One extra frame leaves room for other messages.
     /// </summary>
     private static long SendQueueBytes(LimitOptions limits)
     {
-        // The entry that completes an AppendEntries may exceed append-size.
+        // The last entry of an AppendEntries can push it past append-size.
         var appendBytes = (long)limits.AppendSizeBytes + limits.RequestSizeBytes + EnvelopeBytes;
         var passBytes = Math.Max(limits.AppendWindow * appendBytes, limits.PendingSizeBytes);
         return Math.Min(passBytes + limits.FrameSizeBytes + EnvelopeBytes, SendQueueLimitBytes);
@@ -80,13 +80,14 @@ internal static class NodeSystemSettings
 
         var separate = options.Runtime == NodeRuntime.Threads ? Dispatchers : options.HasStorageThread ? [NodeDispatchers.Storage] : [];
         foreach (var dispatcher in separate)
-            text.AppendLine(CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
+            text.AppendLine(
+                CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
     }
 
     private static string ReadResource()
     {
         using var stream = typeof(NodeSystemSettings).Assembly.GetManifestResourceStream(Resource)
-            ?? throw new InvalidOperationException($"The assembly lacks its resource {Resource}.");
+            ?? throw new InvalidOperationException($"The embedded resource {Resource} is missing.");
         using var reader = new StreamReader(stream);
         return reader.ReadToEnd();
     }

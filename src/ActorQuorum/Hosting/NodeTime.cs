@@ -1,15 +1,17 @@
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// The system's clock. Its periodic timers have a thread of their own, because the runtime's timers wake two threads several times for each
-/// tick. That was a fifth of the processor time of an idle node.
+/// The system clock, with a dedicated thread for each periodic timer. The runtime's timers wake two threads several times per
+/// tick, which accounted for a fifth of an idle node's CPU time.
 /// </summary>
 internal sealed class NodeTime : TimeProvider
 {
     public static NodeTime Instance { get; } = new();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        dueTime == period && period > TimeSpan.Zero ? new ThreadTimer(callback, state, period) : base.CreateTimer(callback, state, dueTime, period);
+        dueTime == period && period > TimeSpan.Zero
+            ? new ThreadTimer(callback, state, period)
+            : base.CreateTimer(callback, state, dueTime, period);
 
     private sealed class ThreadTimer : ITimer
     {
@@ -50,7 +52,7 @@ internal sealed class NodeTime : TimeProvider
             {
                 _callback(_state);
 
-                // Ticks keep their rhythm. Ticks that a busy machine missed are skipped.
+                // Tick at a fixed rate, but skip the ticks that a busy machine missed.
                 next += _period;
                 var now = Instance.GetElapsedTime(started);
                 if (next < now) next = now;
@@ -62,7 +64,7 @@ internal sealed class NodeTime : TimeProvider
         {
             lock (_gate)
             {
-                // Monitor.Wait cuts off parts of a millisecond, so the last one would be a busy loop.
+                // Round up. Monitor.Wait truncates to whole milliseconds, which would turn the last millisecond into a busy loop.
                 while (!_isDisposed && due - Instance.GetElapsedTime(started) is { Ticks: > 0 } wait)
                     Monitor.Wait(_gate, (int)Math.Ceiling(wait.TotalMilliseconds));
 

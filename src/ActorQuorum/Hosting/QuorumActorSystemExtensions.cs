@@ -6,10 +6,11 @@ namespace ActorQuorum;
 /// <summary>Connects a program's own actor system with a node in the same process.</summary>
 public static class QuorumActorSystemExtensions
 {
-    /// <summary>
-    /// Publishes a <see cref="RoleChanged"/> on the system's event stream now and whenever the node's role changes, and stops the node before the
-    /// system terminates. Subscribe before this call, to get the current role too. The node keeps its own actor system.
-    /// </summary>
+    /// <summary>Publishes the node's role on the system's event stream, and stops the node before the system terminates.</summary>
+    /// <remarks>
+    /// A <see cref="RoleChanged"/> is published immediately and on every change. Subscribe before this call to receive the current
+    /// role. The node continues to run in its own actor system.
+    /// </remarks>
     /// <param name="system">The program's actor system.</param>
     /// <param name="node">The node.</param>
     /// <returns>The system.</returns>
@@ -31,12 +32,14 @@ public static class QuorumActorSystemExtensions
 
     private static async Task PublishAsync(ActorSystem system, QuorumNode node)
     {
-        await foreach (var role in node.RoleChanges().ConfigureAwait(false)) system.EventStream.Publish(new RoleChanged(node.Status.Self.Name, role));
+        await foreach (var role in node.RoleChanges().ConfigureAwait(false))
+            system.EventStream.Publish(new RoleChanged(node.Status.Self.Name, role));
     }
 }
 
-/// <summary>A node's role has changed. Subscribe to it on the event stream of an actor system that a node is attached to.</summary>
+/// <summary>Published on an actor system's event stream when the role of an attached node changes.</summary>
 /// <param name="Node">The node's name.</param>
-/// <param name="Role">Its current role, term and leader. The term is a fencing token: it never falls, and each term has at most one
-/// leader.</param>
+/// <param name="Role">
+/// The current role, term and leader. The term is a fencing token: it never decreases, and each term has at most one leader.
+/// </param>
 public sealed record RoleChanged(string Node, NodeRole Role);

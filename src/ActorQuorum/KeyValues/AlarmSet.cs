@@ -7,7 +7,6 @@ using Google.Protobuf;
 
 namespace ActorQuorum.KeyValues;
 
-/// <summary>An active alarm.</summary>
 /// <param name="Type">The kind of the alarm.</param>
 /// <param name="MemberId">The member with the problem, or 0.</param>
 internal readonly record struct ActiveAlarm(AlarmType Type, ulong MemberId) : IComparable<ActiveAlarm>
@@ -17,28 +16,28 @@ internal readonly record struct ActiveAlarm(AlarmType Type, ulong MemberId) : IC
 }
 
 /// <summary>
-/// etcd's alarms, which restrict the whole cluster. An alarm that a client activates stays until a client deactivates it. An alarm that the
-/// cluster raises ends with its cause.
+/// etcd's alarms, which restrict the requests that the whole cluster accepts.
 /// </summary>
-/// <param name="Activated">The alarms from clients.</param>
-/// <param name="Raised">The alarms from the cluster.</param>
+/// <param name="Activated">Alarms activated by clients. They remain until a client deactivates them.</param>
+/// <param name="Raised">Alarms raised by the cluster. They are cleared automatically once the cause is resolved.</param>
 internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, ImmutableSortedSet<ActiveAlarm> Raised)
 {
-    // Clients can use any number as a member id.
+    // Clients can activate alarms for arbitrary member ids, so the set needs a limit.
     private const int MaxAlarms = 1000;
 
     private const int ResourceExhausted = 8;
     private const int DataLoss = 15;
 
     /// <summary>
-    /// The members differ, and it is unknown which one is right. If one member is known to be wrong, it repairs itself, and the others
-    /// continue.
+    /// Raised when the members' states differ and the corrupt member cannot be identified. An alarm raised for a specific member does
+    /// not restrict requests, because that member repairs itself.
     /// </summary>
     private static readonly ActiveAlarm s_disputed = new(AlarmType.Corrupt, 0);
 
     private static readonly Refusal s_noSpace = new(ResourceExhausted, "etcdserver: mvcc: database space exceeded");
     private static readonly Refusal s_corrupt = new(DataLoss, "etcdserver: corrupt cluster");
-    private static readonly Refusal s_tooMany = new(ResourceExhausted, $"actorquorum: {MaxAlarms} alarms are active; deactivate some of them first");
+    private static readonly Refusal s_tooMany =
+        new(ResourceExhausted, $"actorquorum: {MaxAlarms} alarms are active; deactivate some of them first");
 
     public static AlarmSet None { get; } = new([], []);
 
@@ -68,10 +67,10 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         sink.Write(bytes);
     }
 
-    /// <summary>Encodes the alarms for a snapshot. Equal sets have the same bytes.</summary>
+    /// <summary>Encodes the alarms deterministically: equal sets produce identical bytes.</summary>
     public byte[] Encode() => new StoredAlarms { Activated = { Activated.Select(Store) }, Raised = { Raised.Select(Store) } }.ToByteArray();
 
-    /// <summary>Returns the restriction for a request, or null. Requests that can only free space are always permitted.</summary>
+    /// <summary>Returns a refusal if an alarm blocks the request. Requests that can only free space are always permitted.</summary>
     public Refusal? Restrict(CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (IsEmpty || kind is CommandKind.Alarm or CommandKind.ClusterAlarm or CommandKind.Auth or CommandKind.HashKV
@@ -80,12 +79,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         return HasNoSpace && Command.NeedsSpace(kind, request) ? s_noSpace : null;
     }
 
-    /// <summary>Carries out etcd's AlarmRequest.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="isOfCluster">Whether the request comes from the cluster and not from a client.</param>
-    /// <param name="answer">The requested or changed alarms.</param>
-    /// <param name="refusal">The reason for a refusal, or null.</param>
-    /// <returns>The new alarms.</returns>
+    /// <summary>Applies etcd's AlarmRequest and returns the new set. The answer lists the requested or changed alarms.</summary>
     public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isOfCluster, out byte[] answer, out Refusal? refusal)
     {
         (answer, refusal) = ([], null);
@@ -109,9 +103,11 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
             case AlarmRequest.Types.AlarmAction.Activate when parsed.Alarm is AlarmType.Nospace or AlarmType.Corrupt:
                 refusal = Activated.Count + Raised.Count < MaxAlarms ? null : s_tooMany;
                 answer = Answer([alarm]);
-                return refusal is not null ? this : isOfCluster ? this with { Raised = Raised.Add(alarm) } : this with { Activated = Activated.Add(alarm) };
+                return refusal is not null ? this
+                    : isOfCluster ? this with { Raised = Raised.Add(alarm) }
+                    : this with { Activated = Activated.Add(alarm) };
             case AlarmRequest.Types.AlarmAction.Deactivate when Activated.Contains(alarm) || Raised.Contains(alarm):
-                // If a client clears an alarm of the cluster while its cause still exists, the cluster raises it again.
+                // A client can also clear an alarm that the cluster raised. If the cause persists, the cluster raises it again.
                 answer = Answer([alarm]);
                 return new(isOfCluster ? Activated : Activated.Remove(alarm), Raised.Remove(alarm));
             default:
@@ -119,8 +115,10 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         }
     }
 
-    private static byte[] Answer(IEnumerable<ActiveAlarm> alarms) =>
-        new AlarmResponse { Alarms = { alarms.Select(alarm => new AlarmMember { Alarm = alarm.Type, MemberID = alarm.MemberId }) } }.ToByteArray();
+    private static byte[] Answer(IEnumerable<ActiveAlarm> alarms) => new AlarmResponse
+    {
+        Alarms = { alarms.Select(alarm => new AlarmMember { Alarm = alarm.Type, MemberID = alarm.MemberId }) },
+    }.ToByteArray();
 
     private static StoredAlarm Store(ActiveAlarm alarm) => new() { MemberId = alarm.MemberId, Type = (int)alarm.Type };
 

@@ -19,7 +19,7 @@ internal enum CommandKind : byte
     /// <summary>A query: etcd's RangeRequest.</summary>
     Range = 3,
 
-    /// <summary>A command, and a query if it writes nothing: etcd's TxnRequest.</summary>
+    /// <summary>A command, or a query if it is read-only: etcd's TxnRequest.</summary>
     Txn = 4,
 
     /// <summary>A command: etcd's CompactionRequest.</summary>
@@ -34,15 +34,15 @@ internal enum CommandKind : byte
     /// <summary>A command: etcd's LeaseRevokeRequest.</summary>
     LeaseRevoke = 8,
 
-    /// <summary>A command of the leader: the ids of expired leases.</summary>
+    /// <summary>A command proposed by the leader: the ids of expired leases.</summary>
     LeasesExpired = 9,
 
     Auth = 10,
 
-    /// <summary>A command, and a query if it only lists alarms: etcd's AlarmRequest.</summary>
+    /// <summary>A command, or a query if it only lists alarms: etcd's AlarmRequest.</summary>
     Alarm = 11,
 
-    /// <summary>A command of the leader: etcd's AlarmRequest, for an alarm that the cluster also clears by itself.</summary>
+    /// <summary>A command proposed by the leader: etcd's AlarmRequest, for an alarm that is raised and cleared automatically.</summary>
     ClusterAlarm = 12,
 
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
@@ -65,8 +65,8 @@ internal enum CommandKind : byte
 }
 
 /// <summary>
-/// Encodes commands and queries: a format byte, a kind byte, the caller if it is a user, and etcd's own request as the client sent it. The
-/// format byte shows which kind of caller sent it.
+/// Encodes commands and queries: a format byte, a kind byte, the user (if any), and the etcd request exactly as the client sent it.
+/// The format byte identifies the kind of caller.
 /// </summary>
 internal static class Command
 {
@@ -78,10 +78,10 @@ internal static class Command
     private const byte ProcessFormat = 3;
     private const int UserHeaderBytes = sizeof(int) + sizeof(long);
 
-    /// <summary>Writes the prefix into the first <see cref="PrefixBytes"/> of a buffer.</summary>
-    /// <param name="buffer">The space for the prefix, and then the message. It is copied only if the caller is a user.</param>
-    /// <param name="kind">The kind of the message.</param>
-    /// <param name="caller">The caller.</param>
+    /// <summary>
+    /// Writes the prefix into the <see cref="PrefixBytes"/> reserved in front of the message. The message is copied only if the caller
+    /// is a user, whose name needs additional space.
+    /// </summary>
     public static ReadOnlyMemory<byte> Seal(byte[] buffer, CommandKind kind, in Caller caller = default)
     {
         if (caller.Kind == CallerKind.User) return SealForUser(buffer.AsSpan(PrefixBytes), kind, caller);
@@ -101,19 +101,18 @@ internal static class Command
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
-    /// <summary>Whether a command can make the state larger. Those that can only free memory are accepted when there is no space.</summary>
-    public static bool NeedsSpace(ReadOnlyMemory<byte> command) => !TryOpen(command, out var kind, out var request) || NeedsSpace(kind, request);
+    /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
+    public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
+        !TryOpen(command, out var kind, out var request) || NeedsSpace(kind, request);
 
-    /// <summary>Whether a command can make the state larger.</summary>
     public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process
         || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
 
-    /// <summary>Reads the prefix; false if the format is unknown.</summary>
     public static bool TryOpen(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
         TryOpen(command, out kind, out request, out _);
 
-    /// <summary>Reads the prefix; false if the format is unknown.</summary>
+    /// <summary>Splits a command into its parts. Returns false if the prefix is malformed or has an unknown format.</summary>
     public static bool TryOpen(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
     {
         (kind, request, caller) = (default, default, default);
@@ -137,11 +136,15 @@ internal static class Command
     private static bool HasPut(ReadOnlySpan<TxnOperation> operations)
     {
         foreach (ref readonly var operation in operations)
-            if (operation.Kind == TxnOperationKind.Put || (operation.Nested is { } nested && (HasPut(nested.Success) || HasPut(nested.Failure)))) return true;
+        {
+            if (operation.Kind == TxnOperationKind.Put) return true;
+            if (operation.Nested is { } nested && (HasPut(nested.Success) || HasPut(nested.Failure))) return true;
+        }
+
         return false;
     }
 
-    /// <summary>The user follows the kind: the length of the name (4 bytes), the credential revision (8 bytes), and the name.</summary>
+    /// <remarks>The kind byte is followed by the name's length (4 bytes), the credential revision (8 bytes) and the name.</remarks>
     private static byte[] SealForUser(ReadOnlySpan<byte> message, CommandKind kind, in Caller caller)
     {
         var nameBytes = Encoding.UTF8.GetByteCount(caller.User!);

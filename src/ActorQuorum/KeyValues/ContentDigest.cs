@@ -6,13 +6,15 @@ using ActorQuorum.KeyValues.Index;
 namespace ActorQuorum.KeyValues;
 
 /// <summary>
-/// Computes a digest that is equal if two stores have the same readable content: revision, compacted revision, keys with all readable
-/// versions, leases, users and roles. Compacted versions do not count, even if they are still in memory. Compute the digest of a view
-/// before the store compacts further.
+/// Hashes the readable content of a store: the revision, the compacted revision, the keys with their readable versions, and the leases,
+/// users, roles and alarms. Compacted versions are ignored even if they are still in memory. The digest of a view is valid only if it
+/// is computed before the next compaction.
 /// </summary>
 internal static class ContentDigest
 {
-    /// <summary>The version of the hash. Increase it when the hash changes, or when commands have another effect. Members of two releases then do not compare.</summary>
+    /// <summary>
+    /// Increment this version when the hash or the effect of a command changes. Digests with different versions are not compared.
+    /// </summary>
     public const uint Format = 2;
 
     private const int MinBytes = 100;
@@ -41,7 +43,7 @@ internal static class ContentDigest
     }
 
     /// <summary>
-    /// Returns a hash of the keys at a revision with their readable versions. It is equal on all members with the same compacted revision.
+    /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
     public static uint Of(KeyIndexRoot index, long revision, long compacted)
     {
@@ -54,7 +56,7 @@ internal static class ContentDigest
         return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
     }
 
-    /// <summary>Adds a key with its readable versions up to a revision. Returns the approximate number of bytes.</summary>
+    /// <summary>Hashes a key and its readable versions up to a revision. Returns the approximate number of bytes hashed.</summary>
     public static long Add(IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue)
     {
         var bytes = (long)MinBytes;

@@ -5,11 +5,10 @@ using ActorQuorum.KeyValues.Index;
 namespace ActorQuorum.KeyValues;
 
 /// <summary>
-/// Hashes the users, the roles, and all keys at a revision with their readable past, in steps. The hash is the same on all members that have the
-/// same compacted revision and version of the users, whatever they have applied since. Any thread can run the steps.
+/// Incrementally hashes the users, the roles, and the keys with their readable versions up to <paramref name="revision"/>. Members with
+/// the same compacted revision and auth version get the same hash, even if <paramref name="view"/> is at a later revision.
+/// The steps can run on any thread.
 /// </summary>
-/// <param name="view">A state at the revision or later.</param>
-/// <param name="revision">The revision.</param>
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -17,7 +16,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 
     public long HashedBytes { get; private set; }
 
-    /// <summary>Hashes some keys. Returns whether there are more.</summary>
+    /// <summary>Hashes the next batch of keys. Returns false when all keys have been hashed.</summary>
     public bool Advance(long budgetBytes)
     {
         for (var end = HashedBytes + budgetBytes; HashedBytes < end;)

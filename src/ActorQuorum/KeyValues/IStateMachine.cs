@@ -11,21 +11,21 @@ internal delegate CommandResult? CommandValidator(ReadOnlyMemory<byte> command, 
 internal interface IStateMachine
 {
     /// <summary>
-    /// Applies one committed command. An invalid command returns an error and never throws. A command that takes long returns null, and
-    /// <see cref="Continue"/> applies the rest. Until then, the state is the one before the command.
+    /// Applies one committed command. An invalid command produces an error result, never an exception. For a long-running command,
+    /// this method returns null and <see cref="Continue"/> applies the rest. Readers see the previous state until the command completes.
     /// </summary>
-    /// <param name="index">The index of its entry.</param>
+    /// <param name="index">The log index of the command.</param>
     /// <param name="command">The command.</param>
-    /// <param name="isAwaited">Whether a caller waits for the answer. Otherwise the result can be without it.</param>
+    /// <param name="isAwaited">Whether a caller is waiting for the result. If not, the response payload may be omitted.</param>
     CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true);
 
-    /// <summary>Applies the next part of a long command. Returns null if there is more.</summary>
+    /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     CommandResult? Continue();
 
     /// <summary>Checks a command before it is added to the log. Any thread can call this.</summary>
     /// <param name="command">The command.</param>
     /// <param name="processor">The processor that the command needs, or null.</param>
-    /// <returns>An error if no node may add the command to the log. Null if a node that has the processor may add it.</returns>
+    /// <returns>An error if the command is invalid; otherwise, null. The caller must still check that the processor exists.</returns>
     CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor)
     {
         processor = null;
@@ -43,21 +43,21 @@ internal interface IStateMachine
     /// <summary>The active alarms. Any thread can read them.</summary>
     AlarmSet Alarms => AlarmSet.None;
 
-    /// <summary>The version of the users and roles. It differs for each of their states. Any thread can read it.</summary>
+    /// <summary>A number that changes whenever the users or roles change. Any thread can read it.</summary>
     long AuthVersion => 0;
 
-    /// <summary>The approximate memory of the state, including old versions.</summary>
+    /// <summary>The approximate memory usage of the state, including old versions.</summary>
     long SizeBytes => 0;
 
     /// <summary>
-    /// Returns the revision to compact because old versions take too much memory. Returns 0 if there is enough memory, or if this would not help.
+    /// Returns the revision to compact in order to stay within the quota, or 0 if a compaction is unnecessary or would not help.
     /// </summary>
     long FindSurplus() => 0;
 
-    /// <summary>Whether compacted versions are still in memory. They are removed in steps, and not while a snapshot needs them.</summary>
+    /// <summary>Whether compacted versions are still in memory. They are freed incrementally, once no snapshot needs them.</summary>
     bool IsFreeing => false;
 
-    /// <summary>Frees some of the memory of compacted versions. Commands do this as well.</summary>
+    /// <summary>Frees a batch of compacted versions. Applying a command also frees a few.</summary>
     void FreeMemory()
     {
     }
@@ -65,18 +65,18 @@ internal interface IStateMachine
     /// <summary>The state after the last applied command. It is immutable, and any thread can read it.</summary>
     IStateView View { get; }
 
-    /// <summary>Returns the changes of leases since the last call, or null.</summary>
+    /// <summary>Returns the lease changes since the last call, or null if there are none.</summary>
     LeaseChanges? TakeLeaseChanges() => null;
 
-    /// <summary>Called after commands were applied or a state was installed. Wakes callers that wait for changes.</summary>
+    /// <summary>Wakes callers that are waiting for changes. Called after applying commands or installing a snapshot.</summary>
     void Announce()
     {
     }
 
-    /// <summary>Captures the current state for a snapshot, without a copy. Commands can continue in the meantime.</summary>
+    /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
     IStateCapture Capture();
 
-    /// <summary>Starts to restore another state. The current state stays until the other one is installed.</summary>
+    /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
     IStateRestore BeginRestore();
 }
 
@@ -91,8 +91,8 @@ internal interface IStateView
 /// </summary>
 internal interface IStateCapture : IDisposable
 {
-    /// <summary>Writes the next piece. It can be slightly larger than <paramref name="budgetBytes"/>.</summary>
-    /// <returns>Whether there is more.</returns>
+    /// <summary>Writes the next part of the state, which can slightly exceed <paramref name="budgetBytes"/>.</summary>
+    /// <returns>Whether there is more to write.</returns>
     bool WriteSome(ISnapshotSink sink, long budgetBytes);
 }
 
@@ -102,6 +102,6 @@ internal interface IStateRestore
     /// <exception cref="Files.SnapshotDamagedException">The snapshot does not contain a valid state.</exception>
     void Read(ISnapshotSource source);
 
-    /// <summary>Replaces the state of the state machine with the one that was read. Call this only between two commands.</summary>
+    /// <summary>Replaces the current state with the restored state. Call this method only between commands.</summary>
     void Install();
 }

@@ -3,22 +3,20 @@ namespace ActorQuorum.KeyValues;
 
 /// <summary>The keys of a request, as etcd defines them with <c>key</c> and <c>range_end</c>. Keys are compared byte by byte.</summary>
 /// <param name="Start">The first key.</param>
-/// <param name="RangeEnd">Empty for a single key. One zero byte for all keys from the first one on. Otherwise the exclusive end.</param>
+/// <param name="RangeEnd">The exclusive end. An empty value selects a single key, and a zero byte means no upper bound.</param>
 internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> RangeEnd) : IWireFields
 {
-    /// <summary>Whether the interval is a single key.</summary>
     public readonly bool IsSingle => RangeEnd.IsEmpty;
 
     /// <summary>Whether the interval has no upper limit.</summary>
     public readonly bool IsOpen => RangeEnd.Length == 1 && RangeEnd.Span[0] == 0;
 
-    /// <summary>Whether the interval has all keys that begin with <see cref="Start"/>, and no others.</summary>
+    /// <summary>Whether the interval contains exactly the keys that begin with <see cref="Start"/>.</summary>
     public readonly bool IsPrefix
     {
         get
         {
-            // The end of a prefix is its start with the last byte incremented. Trailing 0xff bytes cannot be incremented, so they are
-            // omitted.
+            // The end of a prefix range is the prefix with its last byte incremented, after any trailing 0xff bytes are removed.
             var start = Start.Span;
             var end = RangeEnd.Span;
             var last = end.Length - 1;
@@ -31,8 +29,7 @@ internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<by
         IsSingle ? key.SequenceEqual(Start.Span) : key.SequenceCompareTo(Start.Span) >= 0 && !IsBeyond(key);
 
     /// <summary>
-    /// Whether <paramref name="key"/> is after the end of the interval. Only valid for an interval that is not
-    /// <see cref="IsSingle">single</see>.
+    /// Whether <paramref name="key"/> lies past the end of the interval. Do not call this method if <see cref="IsSingle"/> is true.
     /// </summary>
     public readonly bool IsBeyond(ReadOnlySpan<byte> key) => !IsOpen && key.SequenceCompareTo(RangeEnd.Span) >= 0;
 

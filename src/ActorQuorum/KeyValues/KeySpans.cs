@@ -1,6 +1,6 @@
 namespace ActorQuorum.KeyValues;
 
-/// <summary>An immutable set of keys, stored as separate ranges in ascending order.</summary>
+/// <summary>An immutable set of keys, stored as sorted, disjoint ranges.</summary>
 internal sealed class KeySpans
 {
     private readonly List<Span> _spans;

@@ -1,6 +1,6 @@
 namespace ActorQuorum.KeyValues;
 
-/// <content>Alarms. Their changes do not raise the store's revision.</content>
+/// <content>Alarms. Changing them does not increment the store's revision.</content>
 internal sealed partial class KeyValueStore
 {
     private volatile AlarmSet _alarms = AlarmSet.None;

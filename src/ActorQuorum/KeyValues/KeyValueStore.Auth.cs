@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.KeyValues;
 
-/// <content>Users and roles. Their changes do not raise the store's revision.</content>
+/// <content>Users and roles. Changing them does not increment the store's revision.</content>
 internal sealed partial class KeyValueStore
 {
     private volatile AuthState _auth = AuthState.Initial;

@@ -6,16 +6,16 @@ using ActorQuorum.KeyValues.Transactions;
 namespace ActorQuorum.KeyValues;
 
 /// <content>
-/// Deletes the keys of a range or of leases in steps, because other actors share the thread, and a leader must send heartbeats in the meantime.
+/// Deletes the keys of a range or lease in steps. Other actors share the thread, so a long delete would delay the leader's heartbeats.
 /// </content>
 internal sealed partial class KeyValueStore
 {
-    // This takes about two milliseconds.
+    // One step takes about two milliseconds.
     private const int DeletesPerStep = 2000;
 
     private Deletion? _deletion;
 
-    /// <summary>The branch of a txn that consists of this deletion. Null if the command is not a txn.</summary>
+    /// <summary>If the deletion is the only operation of a txn branch, whether that is the success branch; otherwise, null.</summary>
     private bool? _txnBranch;
 
     public CommandResult? Continue()
@@ -38,15 +38,11 @@ internal sealed partial class KeyValueStore
         return null;
     }
 
-    /// <summary>Deletes keys in one revision.</summary>
-    /// <param name="keys">The keys.</param>
-    /// <param name="count">How many there are.</param>
-    /// <param name="answer">The answer to the command.</param>
-    /// <param name="leases">The leases after the command.</param>
+    /// <summary>Deletes keys in a single revision, and replaces the lease table with <paramref name="leases"/>.</summary>
     /// <returns>The result, or null if <see cref="Continue"/> must delete more.</returns>
     private CommandResult? Delete(IEnumerable<byte[]> keys, int count, EncodedAnswer answer, LeaseTable leases)
     {
-        // Until a long command has ended, others get the view from before it.
+        // Readers keep seeing the previous view until a multi-step delete has completed.
         var isLong = count > DeletesPerStep;
         if (isLong) _view = (KeyValueView)View;
         else if (leases != _index.Leases) _view = null;
@@ -70,12 +66,15 @@ internal sealed partial class KeyValueStore
         return ToResult(txn.Encode(_answerMemory));
     }
 
-    /// <summary>Finds the keys of a range, a few at a time.</summary>
+    /// <summary>Lazily enumerates the keys of a range, in batches.</summary>
     private static IEnumerable<byte[]> FindKeys(KeyIndexRoot index, KeyInterval interval)
     {
-        for (var next = FindFirst(index, interval); next.Count > 0; next = FindFirst(index, new KeyInterval((byte[])[.. next[^1], 0], interval.RangeEnd)))
-            foreach (var key in next)
-                yield return key;
+        var next = FindFirst(index, interval);
+        while (next.Count > 0)
+        {
+            foreach (var key in next) yield return key;
+            next = FindFirst(index, new KeyInterval((byte[])[.. next[^1], 0], interval.RangeEnd));
+        }
     }
 
     private static List<byte[]> FindFirst(KeyIndexRoot index, KeyInterval interval)
@@ -90,6 +89,6 @@ internal sealed partial class KeyValueStore
         return keys;
     }
 
-    /// <summary>A command that is not complete.</summary>
+    /// <summary>A multi-step delete in progress.</summary>
     private sealed record Deletion(IEnumerator<byte[]> Keys, EncodedAnswer Answer);
 }

@@ -8,8 +8,8 @@ namespace ActorQuorum.KeyValues;
 internal sealed partial class KeyValueStore
 {
     /// <summary>
-    /// After this many deleted keys, a command for expired leases postpones the other leases, so that it does not delay other requests. A
-    /// single lease can have more keys.
+    /// The number of keys that one expiry command may delete. Leases that would exceed it are postponed, so that other requests are
+    /// not delayed. The first lease is always removed, however many keys it has.
     /// </summary>
     private const int KeysPerExpiry = 2000;
 
@@ -55,7 +55,7 @@ internal sealed partial class KeyValueStore
         return Delete(lease.Keys, lease.Keys.Count, default, _index.Leases.Without(lease.Id));
     }
 
-    /// <summary>All keys are deleted in one revision. Leases that do not exist any more are ignored.</summary>
+    /// <summary>Removes expired leases and deletes their keys in a single revision. Leases that no longer exist are ignored.</summary>
     private CommandResult? Expire(ReadOnlyMemory<byte> request)
     {
         if (!LeaseRequests.TryReadExpired(request, out var ids)) return Refusal.NotAMessage.At(_revision);

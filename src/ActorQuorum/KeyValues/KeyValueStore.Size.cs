@@ -1,17 +1,17 @@
 namespace ActorQuorum.KeyValues;
 
 /// <content>
-/// The size of the state in memory. The store never refuses a command because of its size, so that all nodes apply the same ones and every
-/// node can load what it had. The leader refuses commands before it logs them.
+/// Memory accounting. The leader enforces the quota before it appends a command. The store itself never refuses a command because of
+/// the quota, so all nodes apply the same commands and a node can always reload its own state.
 /// </content>
 internal sealed partial class KeyValueStore
 {
     private const int LeaseBytes = 250;
 
-    /// <summary>A compaction must free at least this part of the quota, so that compactions are rare.</summary>
+    /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
     private const int MinGain = 32;
 
-    /// <summary>The size that the state should not exceed. From three quarters on, the history gives way to the latest state.</summary>
+    /// <summary>The size limit of the state. Above three quarters of it, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
     public long SizeBytes => _index.Sizes.HeldBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes;
@@ -22,10 +22,10 @@ internal sealed partial class KeyValueStore
 
     public long FindSurplus()
     {
-        // A compaction that is still being carried out frees memory already.
+        // Do not start another compaction while the previous one is still freeing memory.
         if (!IsCrowded || _hasToDrop || _index.Sizes.HeldBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGain) return 0;
 
-        // At the quota, puts are refused. So nothing is kept that can be freed.
+        // Puts are refused once the quota is reached, so in that case keep no history at all.
         var keptBytes = SizeBytes >= QuotaBytes ? 0 : Math.Max(0, CrowdedBytes - _index.Sizes.LatestBytes) / 2;
         var revision = _index.History.FindLatest(keptBytes);
         return revision > _compacted.Value ? revision : 0;

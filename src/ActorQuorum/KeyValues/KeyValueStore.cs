@@ -11,16 +11,17 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.KeyValues;
 
 /// <summary>
-/// The key-value store with etcd's revisions. A put raises the store's revision by one, and so does a delete that finds a key. A txn raises
-/// it once for all its writes. A deleted key keeps its history under a tombstone. A compaction makes older revisions unreadable at once. It
-/// frees their memory in small steps, and later commands continue with that. One thread applies commands, and any thread can read views.
+/// The key-value store, with etcd's revision semantics. A put increments the store's revision, and so does a delete that matches a key.
+/// A txn increments it once for all its writes. A deleted key keeps its history behind a tombstone. A compaction makes older revisions
+/// unreadable immediately, but their memory is freed incrementally by later commands. One thread applies commands, and any thread can
+/// read views.
 /// </summary>
 internal sealed partial class KeyValueStore : IStateMachine
 {
-    // This takes milliseconds, even if all versions are keys to remove from the index. It is enough for most compactions.
+    // A batch takes milliseconds, even if every version also removes a key from the index. One batch is enough for most compactions.
     private const int DropsAtOnce = 8 << 10;
 
-    // This takes microseconds. Each command also drops two versions for each one that it writes, so the store always catches up.
+    // A step takes microseconds. Each command also drops two versions for every version it writes, so cleanup always catches up.
     private const int DropsPerStep = 16;
 
     private readonly long _answerLimitBytes;
@@ -32,14 +33,14 @@ internal sealed partial class KeyValueStore : IStateMachine
     private bool _hasToDrop;
     private KeyValueView? _view;
 
-    /// <summary>The memory for the answer of the current command. Null if nobody waits for it.</summary>
+    /// <summary>The memory budget for the current command's response. Null if no caller is waiting for the response.</summary>
     private MemoryBudget? _answerMemory;
 
-    /// <summary>Creates an empty store.</summary>
-    /// <param name="answerLimitBytes">The maximum size of an answer. It must be the same on all nodes, so only tests change it.</param>
-    /// <param name="processors">The processors for the user's own commands, or null.</param>
-    /// <param name="memory">The memory for answers. It is unlimited by default.</param>
-    public KeyValueStore(long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
+    /// <param name="answerLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
+    /// <param name="processors">The processors for user-defined commands, or null.</param>
+    /// <param name="memory">The memory budget for responses. It is unlimited by default.</param>
+    public KeyValueStore(
+        long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
     {
         (_answerLimitBytes, _processors, _memory) = (answerLimitBytes, processors ?? ProcessorSet.None, memory ?? MemoryBudget.Unlimited);
         Watches = new(_index.History, _compacted);
@@ -59,7 +60,11 @@ internal sealed partial class KeyValueStore : IStateMachine
 
             // Reads also drop versions. Otherwise a store without writes would never finish a large compaction.
             Drop(DropsPerStep);
-            return _view ??= new KeyValueView(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory) { Auth = _auth, Alarms = _alarms };
+            return _view ??= new KeyValueView(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
+            {
+                Auth = _auth,
+                Alarms = _alarms,
+            };
         }
     }
 
@@ -72,8 +77,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     public IStateRestore BeginRestore() => new KeyValueRestore(this);
 
     /// <summary>
-    /// Replaces the state with a restored one. Existing views stay valid, because they share neither the index nor the compacted revision
-    /// with it.
+    /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
     /// </summary>
     internal void Become(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms)
     {
@@ -166,10 +170,11 @@ internal sealed partial class KeyValueStore : IStateMachine
             return refusal.At(_revision);
         }
 
-        // The answer needs only the number of keys, so they can be found in steps.
+        // The response needs only the number of deleted keys, so the keys themselves can be enumerated lazily.
         if (!fields.Interval.IsSingle && !fields.WantsPrevious && _index.Current.Count(fields.Interval) is > DeletesPerStep and var count)
         {
-            return Delete(FindKeys(_index.Freeze(), fields.Interval), count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
+            var keys = FindKeys(_index.Freeze(), fields.Interval);
+            return Delete(keys, count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
         }
 
         return KeyValueEdits.FindDeleted(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
@@ -195,7 +200,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             return DeleteRange(deletion.Request);
         }
 
-        // Some txns can fail after a write, so they need a root to return to. All others edit in place.
+        // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
         KeyIndexRoot? before = path.MayFail ? _index.Freeze() : null;
         using var run = new TxnRun(_index, _revision, _answerLimitBytes, _answerMemory);
         if (run.Execute(txn, path) is not { } answer)
@@ -244,15 +249,16 @@ internal sealed partial class KeyValueStore : IStateMachine
             return;
         }
 
-        // Watches are often a few revisions behind. A compaction must not end them, unless the memory is short.
+        // Watches often lag by a few revisions. Keep the versions that they still need, unless memory is low.
         var oldest = IsCrowded ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
         var dropped = _index.Drop(oldest, limit);
 
-        // Otherwise the values of a large delete would stay until the next compaction, and puts could be refused until then.
+        // Also free the values replaced at the compacted revision itself. Otherwise a large delete would free nothing until the next
+        // compaction, and puts could be refused until then.
         if (dropped < limit && IsCrowded) dropped += _index.DropBeforeOldest(limit - dropped);
         _hasToDrop = dropped == limit || oldest < _compacted.Value;
 
-        // The last view would keep the removed versions in memory.
+        // The cached view would keep the removed versions alive.
         if (dropped > 0)
         {
             _view = null;

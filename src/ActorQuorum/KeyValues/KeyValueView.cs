@@ -11,26 +11,22 @@ using Google.Protobuf;
 namespace ActorQuorum.KeyValues;
 
 /// <summary>
-/// The store at one revision. It is immutable, with one exception: a read at an older revision fails after the store has compacted that
-/// revision.
+/// An immutable view of the store at one revision, based on a frozen root. Only <paramref name="compacted"/> is shared with the store,
+/// so a historical read fails once the store has compacted the requested revision.
 /// </summary>
-/// <param name="index">A frozen root.</param>
-/// <param name="revision">The revision.</param>
-/// <param name="compacted">The store's current compacted revision.</param>
-/// <param name="answerLimitBytes">The maximum size of an answer.</param>
-/// <param name="memory">The memory for answers.</param>
-internal sealed class KeyValueView(KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory) : IStateView
+internal sealed class KeyValueView(
+    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory) : IStateView
 {
     public long Compacted { get; } = compacted.Value;
 
-    /// <summary>Whether the store was compacted after the view was made, so that old versions may be missing.</summary>
+    /// <summary>Whether the store has been compacted since the view was created. If so, old versions may be missing.</summary>
     public bool IsCompactedFurther => compacted.Value != Compacted;
 
     public KeyIndexRoot Index { get; } = index;
 
     public long Revision { get; } = revision;
 
-    /// <summary>The users and roles at that revision. Queries are checked against them.</summary>
+    /// <summary>The users and roles when the view was created. Queries are authorized against them.</summary>
     public AuthState Auth { get; init; } = AuthState.Initial;
 
     public AlarmSet Alarms { get; init; } = AlarmSet.None;
@@ -118,12 +114,13 @@ internal sealed class KeyValueView(KeyIndexRoot index, long revision, CompactedR
     }
 
     private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
-        !ReferenceEquals(Alarms.Apply(request, isOfCluster: false, out var answer, out var refusal), Alarms) ? Refusal.UnknownCommand.At(Revision)
-        : refusal?.At(Revision) ?? Answer(answer);
+        !ReferenceEquals(Alarms.Apply(request, isOfCluster: false, out var answer, out var refusal), Alarms)
+            ? Refusal.UnknownCommand.At(Revision)
+            : refusal?.At(Revision) ?? Answer(answer);
 
     private CommandResult Hash(ReadOnlyMemory<byte> request)
     {
-        // Both requests have the revision as their first field.
+        // HashKVRequest and CompactionRequest both have the revision in field 1, so they can share a parser.
         if (CompactionFields.Read(request, out var fields) is { } refusal)
         {
             return refusal.At(Revision);
@@ -139,7 +136,7 @@ internal sealed class KeyValueView(KeyIndexRoot index, long revision, CompactedR
         {
             var hash = ContentDigest.Of(Index, at, oldest);
 
-            // A compaction may have dropped versions before they were read.
+            // Retry if a concurrent compaction may have dropped versions before they were hashed.
             if (compacted.Value == oldest)
             {
                 return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = at }.ToByteArray());

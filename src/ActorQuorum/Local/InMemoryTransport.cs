@@ -38,21 +38,21 @@ internal class InMemoryTransport : Transport
 
         // Registers the listener synchronously, because a shutdown may follow immediately.
         _ = _listener.ContinueWith(
-            task => s_listeners[address] = task.Result, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            task => s_listeners[address] = task.Result,
+            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         return Task.FromResult((address, listener));
     }
 
     public override Task<AssociationHandle> Associate(Address remoteAddress)
     {
         if (!s_listeners.TryGetValue(remoteAddress, out var listener))
-            return Task.FromException<AssociationHandle>(new InvalidAssociationException($"nobody listens at {remoteAddress}"));
+            return Task.FromException<AssociationHandle>(new InvalidAssociationException($"no node is listening at {remoteAddress}"));
         var (here, there) = (new Connection(_address!, remoteAddress), new Connection(remoteAddress, _address!));
         (here.OtherEnd, there.OtherEnd) = (there, here);
         listener.Notify(new InboundAssociation(there));
         return Task.FromResult<AssociationHandle>(here);
     }
 
-    /// <inheritdoc/>
     public override Task<bool> Shutdown() =>
         Task.FromResult(_listener is { IsCompletedSuccessfully: true, Result: var own } && s_listeners.TryRemove(new(_address!, own)));
 

@@ -13,12 +13,12 @@ public sealed class LocalCluster : IAsyncDisposable
 
     /// <summary>Starts the nodes, and waits until they have elected a leader.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 9.</param>
-    /// <param name="configure">Adds processors to each node, or null.</param>
+    /// <param name="configure">An optional callback that registers processors on each node.</param>
     /// <param name="dataDirectory">The directory for the data, or null to store everything in memory.</param>
     /// <param name="loggers">The logger factory, or null.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running nodes.</returns>
-    /// <exception cref="IOException">The data directory cannot be used, is in use, or was made by other nodes.</exception>
+    /// <exception cref="IOException">The data directory cannot be used, is in use, or belongs to other nodes.</exception>
     public static async Task<LocalCluster> StartAsync(
         int nodes = 3, Action<QuorumBuilder>? configure = null, string? dataDirectory = null, ILoggerFactory? loggers = null,
         CancellationToken cancellationToken = default)
@@ -28,7 +28,7 @@ public sealed class LocalCluster : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, Most);
         Task<QuorumNode>[] starts =
         [
-            // An exception of configure must not keep this method from stopping the other nodes.
+            // The async lambda captures an exception from configure in the task, so that the other nodes are still stopped below.
             .. LocalNodes.Options(nodes, dataDirectory).Select(
                 async options => await QuorumNode.StartAsync(options, configure, loggers, cancellationToken).ConfigureAwait(false)),
         ];
@@ -47,9 +47,9 @@ public sealed class LocalCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the leader. If there is none, for example because you have just stopped it, this waits for the next one.</summary>
+    /// <summary>Returns the leader, waiting for an election if there is none.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The node that leads.</returns>
+    /// <returns>The leader.</returns>
     /// <exception cref="InvalidOperationException">All nodes have stopped.</exception>
     public async Task<QuorumNode> LeaderAsync(CancellationToken cancellationToken = default)
     {
@@ -76,7 +76,7 @@ public sealed class LocalCluster : IAsyncDisposable
     /// <returns>A task that completes when everything is closed.</returns>
     public async ValueTask DisposeAsync() => await Task.WhenAll(Nodes.Select(node => node.StopAsync())).ConfigureAwait(false);
 
-    /// <summary>Returns the node when it leads, or null if it stops before.</summary>
+    /// <summary>Returns the node once it is the leader, or null if it stops first.</summary>
     private static async Task<QuorumNode?> LeadsAsync(QuorumNode node, CancellationToken cancellationToken)
     {
         await foreach (var role in node.RoleChanges(cancellationToken).ConfigureAwait(false))

@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// One lease, and the keys of the locks that this process holds or waits for. Any other key of the lease is left from a request without an
-/// answer. Such a request can take effect at any later time, so these keys are looked for until the lease ends.
+/// A lease, and the keys of the locks that this process holds or is waiting for. Any other key on the lease was left by a request whose
+/// outcome is unknown. That request can still take effect at any time, so the session keeps deleting stray keys while the lease lasts.
 /// </summary>
 internal sealed class LockSession : IAsyncDisposable
 {
@@ -20,7 +20,8 @@ internal sealed class LockSession : IAsyncDisposable
     private Task _cleaning = Task.CompletedTask;
     private bool _isClosed;
 
-    private LockSession(QuorumStore store, QuorumLockOptions options, RenewedLease lease) => (_store, _options, Lease) = (store, options, lease);
+    private LockSession(QuorumStore store, QuorumLockOptions options, RenewedLease lease) =>
+        (_store, _options, Lease) = (store, options, lease);
 
     public RenewedLease Lease { get; }
 
@@ -32,7 +33,6 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Grants the lease.</summary>
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<LockSession> StartAsync(QuorumStore store, QuorumLockOptions options) =>
         new(store, options, await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, options.Time).ConfigureAwait(false));
@@ -44,13 +44,12 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate) return !_isClosed && Lease.IsValid && _keys.Add(key);
     }
 
-    /// <summary>Whether this process holds the lock of a key, or waits for it.</summary>
+    /// <summary>Whether the key belongs to a lock that this process holds or is waiting for.</summary>
     public bool IsUsed(ByteString key)
     {
         lock (_gate) return _keys.Contains(key);
     }
 
-    /// <summary>Records that this process has acquired the lock of a key.</summary>
     public void Hold(ByteString key)
     {
         lock (_gate) _held.Add(key);
@@ -61,13 +60,13 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate) return _held.Contains(key);
     }
 
-    /// <summary>Removes a key that was not created, or was deleted.</summary>
+    /// <summary>Stops tracking a key that is known not to exist in the store.</summary>
     public void Remove(ByteString key)
     {
         lock (_gate) Forget(key);
     }
 
-    /// <summary>Deletes a key that was created. If that fails, the key is deleted later.</summary>
+    /// <summary>Deletes a key from the store. If the request fails, it is retried in the background.</summary>
     /// <returns>Whether the key existed.</returns>
     /// <exception cref="QuorumException">The delete was not acknowledged.</exception>
     public async Task<bool> DeleteAsync(ByteString key, CancellationToken cancellationToken = default)
@@ -85,9 +84,9 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Deletes a key. This does not fail: if the cluster does not answer, the key is deleted later.</summary>
+    /// <summary>Deletes a key without throwing. If the cluster does not respond, the key is deleted in the background.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="isCreated">Whether the key was certainly created. Otherwise it can appear later.</param>
+    /// <param name="isCreated">Whether the key is known to have been created. If not, a delayed request may still create it.</param>
     public async Task DiscardAsync(ByteString key, bool isCreated)
     {
         if (!Lease.IsValid) return;
@@ -97,7 +96,7 @@ internal sealed class LockSession : IAsyncDisposable
         }
         catch (QuorumException)
         {
-            // The key is deleted later.
+            // DeleteAsync has scheduled the background cleanup.
         }
     }
 
@@ -130,7 +129,7 @@ internal sealed class LockSession : IAsyncDisposable
         {
             if (TryClose())
             {
-                // This deletes all keys of the lease, and refuses requests that arrive later.
+                // Revoking the lease deletes all its keys and makes delayed requests fail.
                 await Lease.DisposeAsync().ConfigureAwait(false);
                 return;
             }
@@ -149,7 +148,7 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the session if nobody uses it. The next lock gets a new one.</summary>
+    /// <summary>Closes the session if no lock uses it. The next acquisition starts a new session.</summary>
     private bool TryClose()
     {
         lock (_gate) return _isClosed |= _keys.Count == 0;

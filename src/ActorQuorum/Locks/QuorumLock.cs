@@ -4,8 +4,8 @@ namespace ActorQuorum.Locks;
 
 /// <summary>A lock that this process holds.</summary>
 /// <remarks>
-/// A process that was paused can wake up and still believe that it holds the lock. Send the <see cref="FencingToken"/> with each write to the
-/// protected resource, and let the resource refuse lower tokens than the highest it has seen.
+/// A paused process can resume and still believe that it holds the lock. Send the <see cref="FencingToken"/> with each write to the
+/// protected resource, and have the resource reject any token that is lower than the highest it has seen.
 /// </remarks>
 public sealed class QuorumLock : IAsyncDisposable
 {
@@ -24,28 +24,31 @@ public sealed class QuorumLock : IAsyncDisposable
     /// <summary>The name of the lock.</summary>
     public string Name { get; }
 
-    /// <summary>A number that rises from each holder of the lock to the next.</summary>
+    /// <summary>A number that increases with each new holder of the lock.</summary>
     public long FencingToken { get; }
 
     /// <summary>
-    /// Cancelled when the lock is lost, for example because the cluster could not be reached. This happens before another process can acquire
-    /// the lock, unless this process is paused. A release does not cancel it.
+    /// A token that is cancelled when the lock is lost, for example because the cluster is unreachable. Unless this process is paused,
+    /// that happens before another process can acquire the lock. Releasing the lock does not cancel the token.
     /// </summary>
     public CancellationToken Lost => _lost.Token;
 
-    /// <summary>Whether this process holds the lock. It does not ask the cluster.</summary>
+    /// <summary>Whether this process holds the lock. This is a local check that does not contact the cluster.</summary>
     public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && _session.Lease.IsValid;
 
     /// <summary>Releases the lock.</summary>
-    /// <param name="cancellationToken">Gives up waiting; the lock is then released in the background.</param>
-    /// <returns>Whether the lock was held until now. False if it was lost before.</returns>
-    /// <exception cref="InvalidOperationException">The lock was released before.</exception>
-    /// <exception cref="QuorumException">The cluster did not answer. The lock is released when it can be reached again, or when its time is over.</exception>
+    /// <param name="cancellationToken">Cancels the wait. The lock is then released in the background.</param>
+    /// <returns>True if the lock was still held; false if it had already been lost.</returns>
+    /// <exception cref="InvalidOperationException">The lock has already been released.</exception>
+    /// <exception cref="QuorumException">
+    /// The cluster did not respond. The lock is released when the cluster is reachable again or when the lease expires.
+    /// </exception>
     public Task<bool> ReleaseAsync(CancellationToken cancellationToken = default) => TryBeginRelease()
         ? EndAsync(cancellationToken)
-        : throw new InvalidOperationException($"The lock {Name} was already released. Release it once, or use DisposeAsync, which can be repeated.");
+        : throw new InvalidOperationException(
+            $"The lock {Name} was already released. Release it once, or use DisposeAsync, which is idempotent.");
 
-    /// <summary>Releases the lock if it is still held. If the cluster does not answer, the lock is released later.</summary>
+    /// <summary>Releases the lock if it is still held. If the cluster does not respond, the lock is released later.</summary>
     /// <returns>A task that completes when the lock is released.</returns>
     public async ValueTask DisposeAsync()
     {

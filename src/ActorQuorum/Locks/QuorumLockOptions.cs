@@ -1,6 +1,6 @@
 namespace ActorQuorum.Locks;
 
-/// <summary>Settings of <see cref="QuorumLocks"/>.</summary>
+/// <summary>Options for <see cref="QuorumLocks"/>.</summary>
 public sealed record QuorumLockOptions
 {
     private const int HolderLimit = 256;
@@ -9,8 +9,8 @@ public sealed record QuorumLockOptions
     private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// How long locks stay held after their process has died or lost its connection to the cluster. The default is 10 seconds. The value must be
-    /// between 2 seconds and 1 day.
+    /// How long locks remain held after their process crashes or loses its connection to the cluster. The default is 10 seconds.
+    /// The value must be between 2 seconds and 1 day.
     /// </summary>
     public TimeSpan TimeToLive
     {
@@ -21,17 +21,17 @@ public sealed record QuorumLockOptions
     } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The name that others see as the holder of the locks, on the web page and in <c>aq lock</c>. It can have up to 256 characters. The default
-    /// is the name of the machine and the id of the process.
+    /// The holder name shown on the web page and by <c>aq lock</c>, up to 256 characters long. The default is the machine name and
+    /// the process id.
     /// </summary>
     public string Holder
     {
         get;
         init => field = value.Length <= HolderLimit
             ? value
-            : throw new ArgumentException($"The holder of a lock can have up to {HolderLimit} characters, but this one has {value.Length}.", nameof(value));
+            : throw new ArgumentException(
+                $"The holder name is limited to {HolderLimit} characters, but this one has {value.Length}.", nameof(value));
     } = $"{Environment.MachineName}, process {Environment.ProcessId}";
 
-    /// <summary>The clock.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -6,15 +6,15 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Distributed locks. The one who has waited longest gets a lock next. All locks of this object share one lease, so 1,000 locks cost no more
-/// keep-alives than one. <c>aq lock</c> and <c>etcdctl lock</c> use the same locks.
+/// Distributed locks, granted in the order in which they were requested. All locks of an instance share one lease, so 1,000 locks need
+/// no more keep-alives than a single lock. The locks are compatible with <c>aq lock</c> and <c>etcdctl lock</c>.
 /// </summary>
 /// <remarks>
 /// As in etcd, a lock named <c>a/b</c> also blocks the lock <c>a</c>. Do not use both names.
 /// </remarks>
 public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 {
-    /// <summary>The maximum length of a lock's name in bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a lock name, in UTF-8 bytes.</summary>
     public const int MaxNameBytes = 1024;
 
     private const int MaxAttempts = 3;
@@ -39,8 +39,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         Lost,
     }
 
-    /// <summary>Creates the locks. The first one that is acquired asks the cluster for a lease.</summary>
-    /// <param name="store">The store of the cluster.</param>
+    /// <summary>Initializes a new instance. The lease is requested when the first lock is acquired.</summary>
+    /// <param name="store">The cluster's key-value store.</param>
     /// <param name="options">The settings, or null for the defaults.</param>
     public QuorumLocks(QuorumStore store, QuorumLockOptions? options = null)
     {
@@ -49,48 +49,52 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         _holder = ByteString.CopyFromUtf8(_options.Holder);
     }
 
-    /// <summary>Acquires a lock. Waits until it is free.</summary>
+    /// <summary>Acquires a lock, waiting until it is free.</summary>
     /// <param name="name">The name of the lock.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lock. Dispose it to release it.</returns>
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
-    /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public async Task<QuorumLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
         (await TryAcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
-    /// <summary>Acquires a lock if it is free, or becomes free in time.</summary>
+    /// <summary>Tries to acquire a lock within the specified time.</summary>
     /// <param name="name">The name of the lock.</param>
-    /// <param name="wait">How long to wait while others hold the lock. Requests to the cluster have their own time limit.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    /// <returns>The lock, or null if others hold it. Dispose it to release it.</returns>
+    /// <param name="wait">How long to wait for the lock to become free. Requests to the cluster have a separate timeout.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lock, or null if it did not become free in time. Dispose the lock to release it.</returns>
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
-    /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan) throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
+        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
+            throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
 
         // A timer can wait for 49 days at most.
         if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
         var bytes = ByteString.CopyFromUtf8(name);
         return bytes.Length <= MaxNameBytes
             ? AcquireAsync(name, bytes, wait, cancellationToken)
-            : throw new ArgumentException($"The name of a lock has at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...", nameof(name));
+            : throw new ArgumentException(
+                $"A lock name can have at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...",
+                nameof(name));
     }
 
     /// <summary>
-    /// Finds the lease of the process that holds a lock. If the first key belongs to this process, it counts only if this process holds the lock.
-    /// Otherwise the key still waits, or is left from a lost request and is deleted soon.
+    /// Finds the lease of a lock's holder. If the first key in the queue belongs to this process, it counts only once the acquisition
+    /// has completed. Otherwise the acquisition is still in progress, or the key was left by a failed request and will be deleted.
     /// </summary>
     /// <returns>The lease; null if the lock is free.</returns>
-    /// <exception cref="QuorumException">The cluster did not answer.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond.</exception>
     internal async Task<LeaseStatus?> FindHolderAsync(string name, CancellationToken cancellationToken)
     {
         var (found, _) = await _store.RangeAsync(Candidate.First(ByteString.CopyFromUtf8(name)), cancellationToken).ConfigureAwait(false);
         if (found.Kvs is not [var first]) return null;
         Task<LockSession>? session;
         lock (_gate) session = _session;
-        if (session is { IsCompletedSuccessfully: true, Result: var own } && own.Lease.Id == first.Lease && !own.IsHeld(first.Key)) return null;
+        if (session is { IsCompletedSuccessfully: true, Result: var own } && own.Lease.Id == first.Lease && !own.IsHeld(first.Key))
+            return null;
         return await _store.Leases.GetAsync(first.Lease, cancellationToken).ConfigureAwait(false);
     }
 
@@ -105,7 +109,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         if (last.IsCompletedSuccessfully) await (await last.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Releases all locks, and blocks the thread until that is done. Use <see cref="DisposeAsync"/> instead if you can.</summary>
+    /// <summary>Releases all locks, blocking the calling thread. Prefer <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
     private async Task<QuorumLock?> AcquireAsync(string name, ByteString bytes, TimeSpan wait, CancellationToken cancellationToken)
@@ -119,12 +123,13 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             }
             catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts)
             {
-                // The leader has changed. The key of this attempt was deleted, or will be.
+                // The leader has changed. Retrying is safe, because the failed attempt's key has been or will be deleted.
             }
         }
     }
 
-    private async Task<QuorumLock?> AttemptAsync(string name, ByteString bytes, TimeSpan wait, long start, CancellationToken cancellationToken)
+    private async Task<QuorumLock?> AttemptAsync(
+        string name, ByteString bytes, TimeSpan wait, long start, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -148,8 +153,9 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Adds a candidate. Returns null if its lease does not exist any more.</summary>
-    private async Task<JoinedCandidate?> JoinAsync(LockSession session, ByteString name, ByteString key, CancellationToken cancellationToken)
+    /// <summary>Adds a candidate. Returns null if its lease no longer exists.</summary>
+    private async Task<JoinedCandidate?> JoinAsync(
+        LockSession session, ByteString name, ByteString key, CancellationToken cancellationToken)
     {
         try
         {
@@ -192,9 +198,10 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             {
                 return session.Lease.IsValid ? Turn.TooLate : Turn.Lost;
             }
-            catch (QuorumException e) when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded)
+            catch (QuorumException e)
+                when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded)
             {
-                // The place in the queue is kept for as long as the lease lives.
+                // The candidate keeps its position as long as the lease is alive, so retry.
                 joined = joined with { Place = null };
                 await Task.Delay(s_retryPause, _options.Time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -207,7 +214,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Returns the session of new locks. If its lease was lost, there is a new one.</summary>
+    /// <summary>Returns the current session, or starts a new one if it was closed or its lease was lost.</summary>
     private Task<LockSession> GetSessionAsync()
     {
         lock (_gate)

@@ -3,18 +3,18 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// A lease that is renewed until it is disposed. Its time counts from before the last successful request was sent. So this process stops
-/// relying on the lease before the cluster lets it expire, even without a connection.
+/// A lease that is renewed until it is disposed. The TTL is measured from when the last successful request was sent, so this process
+/// stops relying on the lease before the cluster expires it, even if the connection is down.
 /// </summary>
 internal sealed class RenewedLease : IAsyncDisposable
 {
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
 
-    // The cluster's clocks can run faster than this one, so the lease counts as lost a little early.
+    // The leader's clock may run faster than the local clock, so treat the lease as lost slightly early.
     private const double LostAfter = 0.9;
 
-    // A renewal shows other processes that the holder of a lock is alive. They should not wait long for it.
+    // Other processes observe renewals to find out whether a lock holder is alive, so renew frequently even if the TTL is long.
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
@@ -42,8 +42,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     public long Id { get; }
 
     /// <summary>
-    /// Whether the lease certainly exists. This is exact, while the tokens can be late on a busy machine. Once it is false, it stays false, so that
-    /// nobody gives up a lock that continues to exist.
+    /// Whether the lease is guaranteed not to have expired. Unlike the tokens, which can fire late on a busy machine, this property
+    /// checks the clock. Once false, it stays false, so that a lock that its holder has abandoned is never renewed.
     /// </summary>
     public bool IsValid
     {
@@ -53,10 +53,12 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Cancelled when the lease was not renewed for a while, and will soon be lost.</summary>
+    /// <summary>Cancelled when two thirds of the TTL have passed without a successful renewal.</summary>
     public CancellationToken AtRisk => _atRisk.Token;
 
-    /// <summary>Cancelled when the lease may expire at any time. A callback delays those of others: see <see cref="CancelWhenLost"/>.</summary>
+    /// <summary>
+    /// Cancelled once the lease may have expired. A slow callback delays all other callbacks, so prefer <see cref="CancelWhenLost"/>.
+    /// </summary>
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Why the last keep-alive failed.</summary>
@@ -64,37 +66,35 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private TimeSpan RenewPause => _timeToLive * RenewAfter is var pause && pause < s_maxPause ? pause : s_maxPause;
 
-    /// <summary>Grants a lease.</summary>
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<RenewedLease> GrantAsync(QuorumLeases leases, TimeSpan timeToLive, TimeProvider time)
     {
-        // A later answer is useless, because the time of the lease counts from now. It comes late if a leader loses its connections.
+        // The TTL is measured from now, so a response after this timeout is useless. That can happen if the leader is partitioned.
         using var timeout = new CancellationTokenSource(timeToLive * LostAfter, time);
         var sentAt = time.GetTimestamp();
         try
         {
-            var lease = new RenewedLease(
-                leases, await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).ConfigureAwait(false), timeToLive, sentAt, time);
+            var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).ConfigureAwait(false);
+            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time);
             if (lease.IsValid) return lease;
             await lease.DisposeAsync().ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
-            // If the lease is granted all the same, it expires.
+            // If the lease is granted anyway, it expires on its own.
         }
 
-        throw new QuorumException(QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");
+        throw new QuorumException(
+            QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");
     }
 
     /// <summary>
-    /// Cancels a source when the lease may expire at any time. The callbacks of the source run on a thread of their own, so they cannot delay
-    /// those of other sources.
+    /// Cancels <paramref name="source"/> when the lease is lost. Its callbacks run asynchronously, so they cannot delay other sources.
     /// </summary>
-    /// <returns>Ends the connection between the two.</returns>
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
         _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).CancelAsync(), source);
 
-    /// <summary>Revokes the lease, so that its keys are deleted at once.</summary>
+    /// <summary>Revokes the lease, so that its keys are deleted immediately.</summary>
     public async ValueTask DisposeAsync()
     {
         var isValid = IsValid;
@@ -109,7 +109,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {
-            // The lease expires by itself.
+            // The lease will expire on its own.
         }
     }
 
@@ -147,7 +147,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <returns>False if the lease was lost in the meantime. It then expires, although it was renewed.</returns>
+    /// <returns>False if the response arrived after the lease was considered lost. The lease is then left to expire.</returns>
     private bool TryRenew(long sentAt)
     {
         lock (_gate)
@@ -166,7 +166,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         _lost.CancelAfter(RemainingOf(LostAfter));
     }
 
-    /// <summary>Returns how much is left of a part of the time to live.</summary>
+    /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     private TimeSpan RemainingOf(double part) =>
         (_timeToLive * part) - _time.GetElapsedTime(_sentAt) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 }

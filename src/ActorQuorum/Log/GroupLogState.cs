@@ -4,17 +4,17 @@ namespace ActorQuorum.Log;
 
 /// <summary>
 /// The start and end of one group's log, and the rules for changing it. The writer and recovery use the same rules, so the log never
-/// contains a record that recovery would reject.
+/// contains a record that recovery would reject. Methods that return a string return an error message, or null on success.
 /// </summary>
 internal sealed class GroupLogState
 {
     /// <summary>The first index of each term after the base, in ascending order.</summary>
     private readonly List<LogPosition> _terms = [];
 
-    /// <summary>True if the base comes from a segment header and not yet from a snapshot record.</summary>
+    /// <summary>True while the base is known only from the start of a segment, and no snapshot record has confirmed it.</summary>
     private bool _isUnseen;
 
-    /// <summary>The last entry that was replaced by a snapshot; (0, 0) if the log is complete.</summary>
+    /// <summary>The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</summary>
     public LogPosition Base { get; private set; }
 
     /// <summary>The index of the last entry, or of the base if the log is empty.</summary>
@@ -37,7 +37,7 @@ internal sealed class GroupLogState
         return clone;
     }
 
-    /// <summary>Returns the term of an entry from the base to the last one.</summary>
+    /// <summary>Returns the term of an entry. The index must be between the base and <see cref="LastIndex"/>.</summary>
     public long TermAt(long index)
     {
         int at = _terms.Count - 1;
@@ -46,8 +46,6 @@ internal sealed class GroupLogState
         return at < 0 ? Base.Term : _terms[at].Term;
     }
 
-    /// <summary>Records a new state.</summary>
-    /// <returns>An error text, or null.</returns>
     public string? Take(HardState state)
     {
         if (state.Term < StateTerm)
@@ -56,8 +54,6 @@ internal sealed class GroupLogState
         return null;
     }
 
-    /// <summary>Appends an entry.</summary>
-    /// <returns>An error text, or null.</returns>
     public string? Take(Entry entry)
     {
         if (entry.Index != LastIndex + 1)
@@ -72,9 +68,7 @@ internal sealed class GroupLogState
         return null;
     }
 
-    /// <summary>Removes an entry and all after it.</summary>
-    /// <param name="fromIndex">The first index to remove.</param>
-    /// <returns>An error text, or null.</returns>
+    /// <summary>Removes the entry at <paramref name="fromIndex"/> and all later entries.</summary>
     public string? Truncate(long fromIndex)
     {
         if (fromIndex < 1 || fromIndex > LastIndex + 1)
@@ -84,7 +78,7 @@ internal sealed class GroupLogState
             if (!_isUnseen)
                 return $"a truncation from entry {fromIndex} on, but a snapshot has replaced the entries up to {Base.Index}";
 
-            // The removed entries were in deleted segments. The record of the snapshot that replaced them follows later.
+            // The truncation reaches back into deleted segments. A later snapshot record establishes the real base.
             Base = new LogPosition(fromIndex - 1, 0);
         }
 
@@ -95,7 +89,6 @@ internal sealed class GroupLogState
     }
 
     /// <summary>Removes the entries up to a position, because a snapshot has replaced them.</summary>
-    /// <returns>An error text, or null.</returns>
     public string? Compact(LogPosition position)
     {
         if (position.Index < Base.Index || position.Index > LastIndex)
@@ -111,8 +104,7 @@ internal sealed class GroupLogState
         return null;
     }
 
-    /// <summary>Removes the whole log. It continues after a snapshot.</summary>
-    /// <returns>An error text, or null.</returns>
+    /// <summary>Discards the whole log and restarts it after the snapshot at <paramref name="position"/>.</summary>
     public string? Reset(LogPosition position)
     {
         if (position.Index < Base.Index)

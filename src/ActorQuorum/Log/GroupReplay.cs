@@ -4,7 +4,9 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Log;
 
 /// <summary>Rebuilds the log and state of one group from its records.</summary>
-/// <param name="mayBegin">Whether earlier segments were deleted, so the log starts at the position that the first segment records.</param>
+/// <param name="mayBegin">
+/// Whether earlier segments were deleted. If so, the log starts at the position recorded in the first remaining segment.
+/// </param>
 internal sealed class GroupReplay(bool mayBegin)
 {
     private readonly List<Entry> _entries = [];
@@ -15,9 +17,7 @@ internal sealed class GroupReplay(bool mayBegin)
 
     public RecoveredGroup Result => new(Tail.State, _entries, Tail.Base);
 
-    /// <summary>Applies a record.</summary>
-    /// <param name="record">A record with a valid checksum.</param>
-    /// <returns>An error text, or null.</returns>
+    /// <summary>Applies a record whose checksum has been verified. Returns an error message, or null on success.</summary>
     public string? Apply(Record record) => record.Kind switch
     {
         RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Take(state) : "a state record is malformed",
@@ -66,12 +66,13 @@ internal sealed class GroupReplay(bool mayBegin)
         _mayBegin = false;
         return Tail.CanEndAt(position)
             ? null
-            : $"according to the segment, the log ended at entry {position.Index} of term {position.Term}, but it ended at {Tail.LastIndex} of term {Tail.LastTerm}";
+            : $"according to the segment, the log ended at entry {position.Index} of term {position.Term}, "
+                + $"but it ended at {Tail.LastIndex} of term {Tail.LastTerm}";
     }
 
     private string? Compact(LogPosition position)
     {
-        // The first segment can start after an older snapshot. That snapshot's record has no effect.
+        // Ignore the record of an older snapshot whose position lies before the first remaining segment.
         if (position.Index < Tail.Base.Index)
             return null;
         int gone = (int)(position.Index - Tail.Base.Index);

@@ -17,8 +17,8 @@ internal interface ILogStore : IDisposable
     void Flush();
 
     /// <summary>
-    /// Marks all earlier writes as flushed, so that later damage to them is not taken for an incomplete write. Does nothing if they are
-    /// already marked. The mark itself is durable after the next <see cref="Flush"/>.
+    /// Records that all earlier writes were flushed, so that recovery does not mistake damage to them for a torn write. Does nothing if
+    /// there have been no writes since the last mark. The mark itself is durable after the next <see cref="Flush"/>.
     /// </summary>
     void Mark();
 
@@ -28,6 +28,6 @@ internal interface ILogStore : IDisposable
     /// </summary>
     Action? TakeTrim();
 
-    /// <summary>Flushes the log and marks the stop as clean. Disposing without this call leaves the log as after a crash.</summary>
+    /// <summary>Flushes the log and records a clean shutdown. Disposing without this call looks like a crash to recovery.</summary>
     void Close();
 }

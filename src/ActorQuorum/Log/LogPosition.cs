@@ -1,14 +1,12 @@
 namespace ActorQuorum.Log;
 
-/// <summary>A position in a group's log.</summary>
-/// <param name="Index">The index of an entry; 0 before the first.</param>
-/// <param name="Term">The term of the entry.</param>
+/// <summary>The index and term of an entry in a group's log. Index 0 is the position before the first entry.</summary>
 internal readonly record struct LogPosition(long Index, long Term);
 
 /// <summary>The meaning of a <see cref="RecordKind.Snapshot"/> record. The numbers are part of the file format.</summary>
 internal enum PositionKind
 {
-    /// <summary>The log ended here when this segment began. Recovery can start with this segment.</summary>
+    /// <summary>The end of the log at the time this segment was created. It allows recovery to start with this segment.</summary>
     SegmentBegins = 0,
 
     /// <summary>A durable snapshot covers the entries up to here, so they can be deleted.</summary>

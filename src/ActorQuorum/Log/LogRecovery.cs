@@ -2,8 +2,8 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Log;
 
 /// <summary>
-/// Reads the log at a start (docs/storage.md, "Recovery"). Everything before the highest sync mark must be valid. Records after it are kept
-/// up to the first damage, and flushed again before use.
+/// Reads the log at startup (docs/storage.md, "Recovery"). Everything covered by the highest sync mark must be valid. Later records are
+/// kept up to the first damaged record, and are flushed again before use.
 /// </summary>
 internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
 {
@@ -18,15 +18,13 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     public uint HeaderCrc { get; private set; }
 
-    /// <summary>The length of the last segment's part that is known to be on disk.</summary>
+    /// <summary>The number of bytes in the last segment that are known to be durable.</summary>
     public long SyncedBytes { get; private set; }
 
-    /// <summary>Whether the last record marks a clean stop.</summary>
     public bool HasCleanEnd { get; private set; }
 
     public Dictionary<int, GroupLogState> Tails => _groups.ToDictionary(group => group.Key, group => group.Value.Tail);
 
-    /// <summary>The recovered groups, with notes for the operator.</summary>
     public RecoveredLog Result =>
         new(new SortedDictionary<int, RecoveredGroup>(_groups.ToDictionary(group => group.Key, group => group.Value.Result)), _notes);
 
@@ -35,7 +33,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     {
         files.CreateDirectory(directory);
         List<long> segments = FindSegments();
-        // The previous process may have died between a rename and the flush of the directory.
+        // The previous process may have crashed between renaming a file and flushing the directory.
         files.FlushDirectory(directory);
         if (segments.Count == 0)
             return CreateFirst();
@@ -83,8 +81,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             }
         }
 
-        // Segments before the first one may have been deleted after a snapshot. The position in the first segment is checked against the
-        // snapshot later.
+        // The first segment can have any number, because older segments are deleted after a snapshot. LogSnapshotReconciler checks
+        // later that a snapshot covers them.
         for (int i = 1; i < segments.Count; i++)
         {
             long expected = segments[i - 1] + 1;
@@ -126,12 +124,14 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         {
             throw new DataDirectoryException(
                 $"{path} belongs to member {header.Member} of cluster {header.ClusterId:x16} (data directory {header.Incarnation:x16}), "
-                + $"but this node is member {options.Member} of cluster {options.ClusterId:x16} (data directory {options.Incarnation:x16}). "
+                + $"but this node is member {options.Member} of cluster {options.ClusterId:x16} "
+                + $"(data directory {options.Incarnation:x16}). "
                 + "Restore the right file. Nothing was changed.");
         }
 
         if (header.Segment != segment)
-            throw new StorageDamagedException(path, 0, $"the file has the name of segment {segment}, but the content of segment {header.Segment}");
+            throw new StorageDamagedException(
+                path, 0, $"the file has the name of segment {segment}, but the content of segment {header.Segment}");
         if (previousBytes is { } closedBytes && header.PreviousBytes != closedBytes)
         {
             throw new StorageDamagedException(
@@ -144,7 +144,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         SyncedBytes = SegmentHeader.SizeBytes;
     }
 
-    /// <summary>Applies records up to the end or the first damage. Returns the offset there, and the damage or null.</summary>
+    /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
     private (int End, string? Damage) Replay(ReadOnlySpan<byte> bytes, string path)
     {
         int at = SegmentHeader.SizeBytes;
@@ -186,11 +186,12 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             throw new StorageDamagedException(path, at, wrong);
     }
 
-    /// <summary>Checks that the first segment records the position of the log, if earlier segments are missing.</summary>
+    /// <summary>If earlier segments were deleted, checks that the first remaining segment records where the log starts.</summary>
     private void CheckBeginning(string path, long segment)
     {
         if (segment == _firstSegment && segment > 1 && !Segments.LastHasLogStart)
-            throw new StorageDamagedException(path, 0, $"the first segment does not contain the position of the log, and {PathOf(segment - 1)} is missing");
+            throw new StorageDamagedException(
+                path, 0, $"the first segment does not contain the position of the log, and {PathOf(segment - 1)} is missing");
     }
 
     private IFile RecoverLast(ReadOnlySpan<byte> bytes, string path)
@@ -201,7 +202,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             long mark = SyncMark.HighestAfter(bytes, end + 1, HeaderCrc, Segment);
             if (Math.Max(SyncedBytes, mark) > end)
                 throw new StorageDamagedException(path, end, damage);
-            // Prepared zeros after the last record are not a torn write.
+            // Preallocated zeros after the last record are not a torn write.
             int torn = bytes[end..].TrimEnd((byte)0).Length;
             if (torn > 0)
                 _notes.Add($"Removed an incomplete write of {torn} bytes at {path}:{end} ({damage}).");
@@ -209,8 +210,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
         CheckBeginning(path, Segment);
 
-        // Data after the last mark may exist only in the page cache, even after a failed flush. A flushed copy is certainly on disk. The
-        // same is true for a clean stop, because the flush of its own mark may have failed.
+        // Data that no mark covers may exist only in the page cache, and after a failed flush another flush does not write it. Copying
+        // it to a new file makes it durable. This also applies to a clean stop, because flushing that record may have failed.
         if (damage is null && end == SyncedBytes)
             return files.Open(path, create: false);
         IFile copy = SegmentFile.Place(files, directory, Path.GetFileName(path), bytes[..end]);

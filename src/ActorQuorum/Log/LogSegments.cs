@@ -11,17 +11,15 @@ internal sealed class LogSegments(string directory)
     /// <summary>The size of all segments except the last.</summary>
     public long EarlierBytes { get; private set; }
 
-    /// <summary>Adds a new segment.</summary>
     public void Begin(long number, IEnumerable<KeyValuePair<int, GroupLogState>> tails) =>
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
 
     /// <summary>Notes that the last segment records the position of each group's log.</summary>
     public void HasLogStart() => _segments[^1].HasLogStart = true;
 
-    /// <summary>Whether the last segment records the position of each group's log.</summary>
     public bool LastHasLogStart => _segments[^1].HasLogStart;
 
-    /// <summary>Notes the final size of the last segment.</summary>
+    /// <summary>Records the final size of the last segment.</summary>
     public void Close(long sizeBytes)
     {
         _segments[^1].SizeBytes = sizeBytes;

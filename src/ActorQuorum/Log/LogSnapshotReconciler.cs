@@ -5,16 +5,11 @@ using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Log;
 
-/// <summary>Combines the newest snapshot with the log at a start.</summary>
+/// <summary>Reconciles the newest snapshot with the log at startup.</summary>
 internal static class LogSnapshotReconciler
 {
-    /// <summary>Returns the state on disk, from the log and the snapshot together.</summary>
-    /// <param name="group">The recovered log.</param>
-    /// <param name="snapshot">The newest valid snapshot, or null.</param>
-    /// <param name="snapshots">The directory of the snapshots.</param>
-    /// <param name="log">The log on disk. If the node died before it reset the log, this method resets it.</param>
-    /// <param name="notes">Receives messages for the operator.</param>
-    /// <exception cref="StorageDamagedException">Some entries are missing in both the snapshot and the log.</exception>
+    /// <summary>Returns the combined durable state. If a crash interrupted a snapshot installation, also resets the log.</summary>
+    /// <exception cref="StorageDamagedException">There is a gap between the snapshot and the log.</exception>
     public static DurableState Reconcile(
         RecoveredGroup group, SnapshotFile? snapshot, SnapshotFiles snapshots, ILogStore log, ICollection<string> notes)
     {
@@ -29,7 +24,9 @@ internal static class LogSnapshotReconciler
         if (metadata.Index < group.Base.Index)
         {
             string missing = $"the log starts after entry {group.Base.Index}, but "
-                + (snapshot is null ? "no valid snapshot contains the earlier ones" : $"the newest valid snapshot ends with entry {metadata.Index}");
+                + (snapshot is null
+                    ? "no valid snapshot contains the earlier ones"
+                    : $"the newest valid snapshot ends with entry {metadata.Index}");
             throw snapshots.PassedOver is { } damage
                 ? new StorageDamagedException(damage.File, damage.Offset, $"{damage.What}; and {missing}")
                 : new StorageDamagedException(snapshots.PathOf(group.Base.Index), 0, missing);
@@ -43,13 +40,15 @@ internal static class LogSnapshotReconciler
             };
         }
 
-        // The node died while it installed a snapshot from the leader. The snapshot is complete and all its entries are committed, so it
-        // replaces the log.
+        // The node crashed while installing a snapshot from the leader. The snapshot is complete and contains only committed entries,
+        // so it replaces the log.
         HardState state = group.State.Term >= metadata.Term ? group.State : group.State with { Term = metadata.Term, Vote = MemberId.None };
         var place = new LogBase(metadata.Index, metadata.Term, IsReset: true);
         log.Write([new Persist(0, state, 0, [], metadata.Index, 0, 0, []) { Base = place }]);
         log.Flush();
-        notes.Add($"The log ended at entry {group.LastIndex}. It continues after entry {metadata.Index}, because a snapshot up to there was being installed.");
+        notes.Add(
+            $"The log ended at entry {group.LastIndex}. It continues after entry {metadata.Index}, "
+            + "because a snapshot up to that entry was being installed.");
         return new DurableState(state, []) { Base = place with { IsReset = false }, Snapshot = metadata };
     }
 

@@ -6,16 +6,15 @@ namespace ActorQuorum.Log;
 /// <summary>The kind of a record. The numbers are part of the file format.</summary>
 internal enum RecordKind
 {
-    /// <summary>Begins a batch, and says how much of the segment was already flushed.</summary>
+    /// <summary>Begins a batch, and records how much of the segment had already been flushed.</summary>
     Batch = 1,
 
-    /// <summary>An entry of the replicated log.</summary>
     Entry = 2,
 
     /// <summary>Term, vote and identity.</summary>
     State = 3,
 
-    /// <summary>Removes the entries from an index on.</summary>
+    /// <summary>Removes the entry at an index and all later entries.</summary>
     Truncation = 4,
 
     /// <summary>The node stopped cleanly. Everything before this record was flushed.</summary>
@@ -28,10 +27,10 @@ internal enum RecordKind
 /// <summary>A record in a segment: length, CRC, kind, group, payload (docs/storage.md, "Record").</summary>
 internal readonly ref struct Record
 {
-    /// <summary>The length and the CRC. The length does not include them.</summary>
+    /// <summary>The size of the length and CRC fields, which are not included in the stored length.</summary>
     public const int PrefixBytes = 8;
 
-    /// <summary>The kind and the group. The length includes them.</summary>
+    /// <summary>The size of the kind and group fields, which are included in the stored length.</summary>
     public const int HeadBytes = 5;
 
     /// <summary>The size of the payload of <see cref="RecordKind.Batch"/> and <see cref="RecordKind.CleanStop"/>.</summary>
@@ -56,12 +55,8 @@ internal readonly ref struct Record
 
     public bool IsMark => Kind is RecordKind.Batch or RecordKind.CleanStop;
 
-    /// <summary>Reads the record at <paramref name="offset"/>.</summary>
-    /// <param name="segment">The bytes of the segment.</param>
-    /// <param name="offset">The start of the record.</param>
-    /// <param name="crc">The CRC of the segment header. The record's CRC continues it.</param>
-    /// <param name="record">The record.</param>
-    /// <returns>An error text, or null.</returns>
+    /// <summary>Reads a record. <paramref name="crc"/> is the CRC of the segment header, which seeds the record's CRC.</summary>
+    /// <returns>An error message, or null on success.</returns>
     public static string? TryRead(ReadOnlySpan<byte> segment, int offset, uint crc, out Record record)
     {
         record = default;

@@ -10,7 +10,7 @@ internal sealed class RecordBuffer
 {
     private byte[] _bytes = new byte[64 << 10];
 
-    /// <summary>The CRC of the segment header. The CRC of each record continues it.</summary>
+    /// <summary>The CRC of the segment header, which seeds the CRC of each record.</summary>
     public uint HeaderCrc { get; set; }
 
     public int Count { get; private set; }

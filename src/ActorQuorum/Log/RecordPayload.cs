@@ -4,7 +4,9 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Log;
 
-/// <summary>Decodes the payloads written by <see cref="RecordBuffer"/> (docs/storage.md, "Payloads").</summary>
+/// <summary>
+/// Decodes the payloads written by <see cref="RecordBuffer"/> (docs/storage.md, "Payloads"). A malformed payload yields null.
+/// </summary>
 internal static class RecordPayload
 {
     /// <summary>The size of an entry's index, term and kind. The command follows.</summary>
@@ -19,7 +21,7 @@ internal static class RecordPayload
     /// <summary>The size of a position's kind, index and term.</summary>
     public const int PositionBytes = 17;
 
-    /// <summary>Decodes an entry. The result does not refer to the payload's memory. Returns null if the payload is malformed.</summary>
+    /// <summary>Decodes an entry. The command is copied, so the caller can reuse the buffer.</summary>
     public static Entry? TryReadEntry(ReadOnlySpan<byte> payload) => payload.Length < EntryHeadBytes
         ? null
         : new Entry(
@@ -28,7 +30,6 @@ internal static class RecordPayload
             (EntryKind)payload[16],
             payload[EntryHeadBytes..].ToArray());
 
-    /// <summary>Decodes a state. Returns null if the payload is malformed.</summary>
     public static HardState? TryReadState(ReadOnlySpan<byte> payload)
     {
         if (payload.Length < StateHeadBytes || payload[16] > 1)
@@ -52,7 +53,6 @@ internal static class RecordPayload
             [.. founding]);
     }
 
-    /// <summary>Decodes a truncation. Returns null if the payload is malformed.</summary>
     public static long? TryReadTruncation(ReadOnlySpan<byte> payload) =>
         payload.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(payload) : null;
 
@@ -60,12 +60,12 @@ internal static class RecordPayload
     public static bool IsBeginning(Record record) =>
         record.Kind == RecordKind.Snapshot && TryReadPosition(record.Payload) is (PositionKind.SegmentBegins, _);
 
-    /// <summary>Decodes a position in the log. Returns null if the payload is malformed.</summary>
     public static (PositionKind Kind, LogPosition Position)? TryReadPosition(ReadOnlySpan<byte> payload)
     {
         if (payload.Length != PositionBytes || payload[0] > (byte)PositionKind.Reset)
             return null;
-        var position = new LogPosition(BinaryPrimitives.ReadInt64LittleEndian(payload[1..]), BinaryPrimitives.ReadInt64LittleEndian(payload[9..]));
+        var position = new LogPosition(
+            BinaryPrimitives.ReadInt64LittleEndian(payload[1..]), BinaryPrimitives.ReadInt64LittleEndian(payload[9..]));
         return position.Index < 0 || position.Term < 0 ? null : ((PositionKind)payload[0], position);
     }
 }

@@ -10,7 +10,7 @@ internal sealed record RecoveredLog(IReadOnlyDictionary<int, RecoveredGroup> Gro
 /// <summary>The recovered log and state of one group.</summary>
 /// <param name="State">The last term, vote and identity.</param>
 /// <param name="Entries">All entries after <paramref name="Base"/>, without gaps.</param>
-/// <param name="Base">The last entry that was replaced by a snapshot; (0, 0) if the log is complete.</param>
+/// <param name="Base">The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</param>
 internal sealed record RecoveredGroup(HardState State, IReadOnlyList<Entry> Entries, LogPosition Base = default)
 {
     public long LastIndex => Base.Index + Entries.Count;

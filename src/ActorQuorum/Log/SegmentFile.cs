@@ -4,7 +4,7 @@ namespace ActorQuorum.Log;
 /// <summary>Creates files atomically: write a temporary file, flush it, rename it, flush the directory.</summary>
 internal static class SegmentFile
 {
-    /// <summary>The suffix of temporary files. The next start deletes any that a crash left behind.</summary>
+    /// <summary>The suffix of temporary files. Recovery deletes any that a crash left behind.</summary>
     public const string AsideSuffix = ".tmp";
 
     /// <summary>Creates a segment with only a header.</summary>

@@ -9,7 +9,7 @@ namespace ActorQuorum.Log;
 /// <param name="Member">The member the log belongs to.</param>
 /// <param name="Incarnation">The data directory the log belongs to.</param>
 /// <param name="Segment">The number of the segment. Numbers start at 1 and have no gaps.</param>
-/// <param name="PreviousBytes">The final length of the previous segment; 0 in the first. It shows if that segment was cut later.</param>
+/// <param name="PreviousBytes">The final length of the previous segment, used to detect truncation; 0 in the first segment.</param>
 internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Incarnation, long Segment, long PreviousBytes)
 {
     public const int SizeBytes = 64;
@@ -21,7 +21,7 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
 
     private static ReadOnlySpan<byte> Magic => "AQ-WAL\r\n"u8;
 
-    /// <summary>Returns the file name of a segment. Names sort like the numbers.</summary>
+    /// <summary>The number is zero-padded, so that file names sort in segment order.</summary>
     public static string NameOf(long segment) => segment.ToString("D16", CultureInfo.InvariantCulture) + Suffix;
 
     /// <summary>Returns the segment number from a file name, or null if the file is not a segment.</summary>
@@ -31,7 +31,7 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
             ? number
             : null;
 
-    /// <summary>Writes the header. Returns its CRC, which the CRC of every record in the segment continues.</summary>
+    /// <summary>Writes the header. Returns its CRC, which seeds the CRC of every record in the segment.</summary>
     public uint Write(Span<byte> into)
     {
         into = into[..SizeBytes];
@@ -48,7 +48,6 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
         return crc;
     }
 
-    /// <summary>Reads the header of the segment <paramref name="file"/>, and returns its CRC in <paramref name="crc"/>.</summary>
     /// <exception cref="StorageDamagedException">The header is incomplete or damaged.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the header.</exception>
     public static SegmentHeader Read(ReadOnlySpan<byte> bytes, string file, out uint crc)

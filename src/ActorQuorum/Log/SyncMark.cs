@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Log;
 
-/// <summary>Says how much of a segment was already flushed when the mark was written. Batch headers and clean stops contain one.</summary>
+/// <summary>Records how much of a segment had been flushed. Every batch header and clean-stop record contains a mark.</summary>
 /// <param name="Segment">The number of the segment.</param>
 /// <param name="SyncedOffset">Everything before this offset was flushed successfully.</param>
-/// <param name="OwnOffset">The offset of the mark itself. It shows that a copy of a mark inside a command is not a mark.</param>
+/// <param name="OwnOffset">The offset of the mark itself, which distinguishes it from a copy inside a command's payload.</param>
 internal readonly record struct SyncMark(long Segment, long SyncedOffset, long OwnOffset)
 {
     public void Write(Span<byte> payload)
@@ -15,7 +15,7 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
         BinaryPrimitives.WriteInt64LittleEndian(payload[16..], OwnOffset);
     }
 
-    /// <summary>Reads the mark at <paramref name="offset"/>. Returns null if it is malformed or belongs to another position.</summary>
+    /// <summary>Decodes a mark. Returns null if it is malformed or was not written for this segment and offset.</summary>
     public static SyncMark? TryRead(ReadOnlySpan<byte> payload, long segment, long offset)
     {
         if (payload.Length != Record.MarkPayloadBytes)
@@ -30,8 +30,8 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
     }
 
     /// <summary>
-    /// Returns the highest synced offset in the marks after a damaged record, or 0. The lengths of records there cannot be trusted, so
-    /// every byte could start a mark. A comparison of the length rejects most of them before the CRC is computed.
+    /// Returns the highest synced offset among the marks after a damaged record, or 0. Record boundaries are unknown past the damage,
+    /// so every offset is tried. Checking the length field first avoids computing a CRC at most offsets.
     /// </summary>
     public static long HighestAfter(ReadOnlySpan<byte> segment, int from, uint crc, long number)
     {

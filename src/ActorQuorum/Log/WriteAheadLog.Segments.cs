@@ -9,12 +9,12 @@ internal sealed partial class WriteAheadLog
     /// <summary>The buffer is written to the file when it reaches this size. This limits the memory for large batches.</summary>
     private const int ChunkBytes = 4 << 20;
 
-    /// <summary>The number of zeros written ahead at a time. Larger batches are written without them.</summary>
+    /// <summary>How much space is preallocated at a time. Large batches are written without preallocation.</summary>
     private const int PreparedBytes = 256 << 10;
 
     private void BeginBatch()
     {
-        // After a reset, the next segment makes all earlier ones unneeded. Begin it now, so they can be deleted soon.
+        // A reset makes all existing segments obsolete. Start a new segment now, so that they can be deleted soon.
         if (_file.Length >= _options.SegmentSizeBytes || _wasReset)
         {
             Roll();
@@ -27,7 +27,7 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>Writes a mark that covers the whole segment. Everything before it must be flushed first.</summary>
+    /// <summary>Flushes the segment, then appends a mark that covers everything written so far.</summary>
     private void AddMark(RecordKind kind)
     {
         FlushFile();
@@ -100,7 +100,6 @@ internal sealed partial class WriteAheadLog
         _endsClean = _isMarked = false;
     }
 
-    /// <summary>Removes the prepared zeros and flushes the file.</summary>
     private void TrimAndFlush()
     {
         _file.Trim();

@@ -4,7 +4,7 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Log;
 
 /// <summary>
-/// The segmented, append-only write-ahead log of all groups of a node (docs/storage.md). Use it from one thread at a time.
+/// The segmented, append-only write-ahead log shared by a node's Raft groups (docs/storage.md). This class is not thread-safe.
 /// </summary>
 internal sealed partial class WriteAheadLog : ILogStore
 {
@@ -14,7 +14,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private readonly RecordBuffer _buffer = new();
     private readonly LogSegments _segments;
 
-    /// <summary>The end of each group's log, including the batch that is being checked.</summary>
+    /// <summary>The end of each group's log, including the batch that is being validated.</summary>
     private readonly Dictionary<int, GroupLogState> _tails;
 
     /// <summary>The end of each group's log, up to the last encoded record.</summary>
@@ -115,7 +115,7 @@ internal sealed partial class WriteAheadLog : ILogStore
 
     public Action? TakeTrim()
     {
-        // Only durable snapshot records count. After a flush, every encoded record is durable.
+        // Segments may be deleted only once the snapshot record that covers them is durable, so everything must have been flushed.
         if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
             return null;
         IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encoded);
@@ -158,7 +158,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
-    /// <summary>Validates a change before anything of its batch is written. Returns whether the change is empty.</summary>
+    /// <summary>Validates a change before any part of its batch is written. Returns whether the change is empty.</summary>
     private bool Check(Persist persist)
     {
         if (!_tails.TryGetValue(persist.Group, out GroupLogState? tail))
@@ -188,7 +188,9 @@ internal sealed partial class WriteAheadLog : ILogStore
     /// </summary>
     private void Encode(Persist persist)
     {
-        GroupLogState tail = _encoded.TryGetValue(persist.Group, out GroupLogState? known) ? known : _encoded[persist.Group] = new GroupLogState();
+        GroupLogState tail = _encoded.TryGetValue(persist.Group, out GroupLogState? known)
+            ? known
+            : _encoded[persist.Group] = new GroupLogState();
         if (persist.State is { } state)
         {
             MakeRoom();
@@ -199,7 +201,8 @@ internal sealed partial class WriteAheadLog : ILogStore
         if (persist.Base is { } place)
         {
             MakeRoom();
-            _buffer.Add(persist.Group, place.IsReset ? PositionKind.Reset : PositionKind.Compacted, new LogPosition(place.Index, place.Term));
+            PositionKind kind = place.IsReset ? PositionKind.Reset : PositionKind.Compacted;
+            _buffer.Add(persist.Group, kind, new LogPosition(place.Index, place.Term));
             Rebase(tail, place);
             _wasReset |= place.IsReset;
         }

@@ -15,17 +15,15 @@ internal sealed record WriteAheadLogOptions
 
     public required MemberId Member { get; init; }
 
-    /// <summary>The data directory the log belongs to.</summary>
+    /// <summary>Identifies the data directory that the log belongs to.</summary>
     public required ulong Incarnation { get; init; }
 
-    /// <summary>When a segment reaches this size, the next one begins.</summary>
+    /// <summary>The size at which the log starts a new segment.</summary>
     public long SegmentSizeBytes { get; init; } = 64L << 20;
 
-    /// <summary>The size of the largest record, which must hold an entry with its command.</summary>
+    /// <summary>The maximum record size. An entry and its command must fit into a single record.</summary>
     public int MaxRecordBytes { get; init; } = 64 << 20;
 
-    /// <summary>Checks the size limits.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">A size is outside its limits.</exception>
     public void Validate()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(SegmentSizeBytes, SmallestSegmentBytes);

@@ -5,13 +5,10 @@ namespace ActorQuorum.Metrics;
 /// <summary>The bucket bounds of duration histograms. They range from the flush of a fast disk to the longest client timeout.</summary>
 internal static class DurationBuckets
 {
-    /// <summary>The bounds in seconds.</summary>
     public static ImmutableArray<double> Seconds { get; } =
         [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-    /// <summary>Estimates the duration that a share of all counted ones does not exceed, as Prometheus does.</summary>
-    /// <param name="counts">The number of durations in each bucket.</param>
-    /// <param name="share">The share, for example 0.99.</param>
+    /// <summary>Estimates a quantile, such as 0.99, from bucket counts in the same way as Prometheus.</summary>
     /// <returns>The duration in seconds, or null if nothing was counted.</returns>
     public static double? Quantile(IReadOnlyList<long> counts, double share)
     {

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace ActorQuorum.Metrics;
 
-/// <summary>Counts durations in the buckets of <see cref="DurationBuckets"/>, even if nobody collects metrics. Only one thread at a time records.</summary>
+/// <summary>A duration histogram that records even when no metrics listener is attached. Supports one writer at a time.</summary>
 internal sealed class DurationTally
 {
     private readonly long[] _counts = new long[DurationBuckets.Seconds.Length + 1];
@@ -14,7 +14,6 @@ internal sealed class DurationTally
     /// <summary>The number of durations in each bucket. The last bucket has no upper bound.</summary>
     public ImmutableArray<long> Counts => [.. _counts];
 
-    /// <summary>Counts a duration.</summary>
     public void Record(double seconds)
     {
         Instrument?.Record(seconds);

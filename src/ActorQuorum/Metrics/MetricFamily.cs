@@ -4,20 +4,15 @@ namespace ActorQuorum.Metrics;
 
 internal enum MetricKind
 {
-    /// <summary>A value that only rises.</summary>
     Counter,
-
-    /// <summary>A current value.</summary>
     Gauge,
-
-    /// <summary>Measurements counted in buckets.</summary>
     Histogram,
 }
 
 /// <summary>The values of an instrument, one for each set of tags. Recording allocates memory only for a new set of tags.</summary>
 internal sealed class MetricFamily
 {
-    // Limits the memory if tags have unbounded values because of a bug. Further sets of tags are counted together.
+    // Bounds memory use if a bug produces unlimited tag values. Additional tag sets share one overflow series.
     private const int MaxSeries = 512;
 
     private readonly Instrument _instrument;
@@ -26,7 +21,6 @@ internal sealed class MetricFamily
     private readonly Lock _gate = new();
     private readonly List<MetricSeries> _series = [];
 
-    /// <summary>Creates an empty family for an instrument.</summary>
     public MetricFamily(Instrument instrument)
     {
         _instrument = instrument;

@@ -10,7 +10,6 @@ internal sealed class MetricReader : IDisposable
     private readonly Lock _collecting = new();
     private readonly Dictionary<Instrument, MetricFamily> _families = [];
 
-    /// <summary>Starts collecting the instruments of <paramref name="scope"/>.</summary>
     public MetricReader(object scope)
     {
         _listener.InstrumentPublished = (instrument, listener) =>

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Metrics;
 
-/// <summary>The values for one set of tags. The lock of the family protects it.</summary>
+/// <summary>The values for one set of tags. Guarded by the family's lock.</summary>
 internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bounds)
 {
     private readonly long[] _buckets = new long[bounds + 1];
@@ -9,7 +9,7 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
 
     public double Value { get; set; }
 
-    /// <summary>Whether this series counts all sets of tags over the limit.</summary>
+    /// <summary>Whether this series aggregates all tag sets beyond the series limit.</summary>
     public bool IsOverflow { get; init; }
 
     public bool Has(ReadOnlySpan<KeyValuePair<string, object?>> other)

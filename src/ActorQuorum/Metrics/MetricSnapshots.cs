@@ -1,16 +1,11 @@
 namespace ActorQuorum.Metrics;
 
-/// <summary>The values of an instrument at one time.</summary>
-/// <param name="Name">The name, with dots.</param>
-/// <param name="Unit">The unit, in OpenTelemetry's notation.</param>
-/// <param name="Description">A description of the measured value.</param>
-/// <param name="Kind">The kind of the instrument.</param>
-/// <param name="Bounds">The bucket bounds of a histogram, in ascending order.</param>
-/// <param name="Series">The values, one for each set of tags.</param>
+/// <summary>The collected values of an instrument. The name and unit use OpenTelemetry notation, and the bounds ascend.</summary>
 internal sealed record MetricFamilySnapshot(
-    string Name, string Unit, string Description, MetricKind Kind, IReadOnlyList<double> Bounds, IReadOnlyList<MetricSeriesSnapshot> Series);
+    string Name, string Unit, string Description, MetricKind Kind, IReadOnlyList<double> Bounds,
+    IReadOnlyList<MetricSeriesSnapshot> Series);
 
-/// <summary>The values for one set of tags at one time.</summary>
+/// <summary>The collected values for one set of tags.</summary>
 /// <param name="Tags">The tags.</param>
 /// <param name="Value">The value of a counter or gauge.</param>
 /// <param name="Buckets">The number of measurements in each bucket. The last bucket has no upper bound.</param>

@@ -7,8 +7,8 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.Metrics;
 
 /// <summary>
-/// Publishes a node's counters with System.Diagnostics.Metrics (docs/reference/metrics.md). All except the histograms are read only during
-/// a collection. The meter's scope is the node, which tells nodes in one process apart.
+/// Publishes a node's counters through System.Diagnostics.Metrics (docs/reference/metrics.md). All instruments except the
+/// histograms are observable. The meter's scope is the node, which distinguishes nodes in the same process.
 /// </summary>
 internal sealed class NodeInstruments : IDisposable
 {
@@ -17,11 +17,7 @@ internal sealed class NodeInstruments : IDisposable
     private readonly Meter _meter;
     private readonly Func<NodeActors> _actors;
 
-    /// <summary>Publishes the instruments of a node.</summary>
-    /// <param name="scope">The node, as the scope of the meter.</param>
-    /// <param name="node">The node's name.</param>
-    /// <param name="tally">The node's counters. They continue when the node restarts.</param>
-    /// <param name="actors">Returns the actors of the node's current run.</param>
+    /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
     public NodeInstruments(object scope, string node, NodeTally tally, Func<NodeActors> actors)
     {
         _meter = MeterOf(MeterName, scope, node);
@@ -52,14 +48,18 @@ internal sealed class NodeInstruments : IDisposable
         Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
-        Counter("actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.", () => tally.Commits);
+        Counter(
+            "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
+            () => tally.Commits);
         Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => tally.Applied);
         Gauge("actorquorum.commit.index", "{entry}", "The last entry known to be committed.", () => View.Core.CommitIndex);
         Gauge("actorquorum.applied.index", "{entry}", "The last entry applied.", () => View.Core.AppliedIndex);
         Gauge("actorquorum.last.index", "{entry}", "The last entry of the log.", () => View.Core.LastIndex);
         Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View.Core));
         Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.Revision);
-        Gauge("actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.", () => Math.Max(0, tally.CompactedRevision));
+        Gauge(
+            "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.",
+            () => Math.Max(0, tally.CompactedRevision));
     }
 
     private void ShowRequests(NodeTally tally)
@@ -74,20 +74,27 @@ internal sealed class NodeInstruments : IDisposable
         Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
         Counter("actorquorum.leases.expired", "{lease}", "Leases that this node let expire as the leader.", () => tally.LeasesExpired);
         Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
-        Counter("actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.", () => tally.ReceivedForwarded);
+        Counter(
+            "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
+            () => tally.ReceivedForwarded);
         Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => FailuresOf(tally));
         Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().PendingRequests);
-        Gauge("actorquorum.requests.waiting", "{request}", "Requests that wait for a leader.", () => _actors().WaitingRequests);
-        Gauges("actorquorum.mailbox.messages", "{message}", "Messages that wait for an actor.", () => MailboxesOf(_actors()));
-        tally.ProposalSeconds.Instrument = Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
+        Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().WaitingRequests);
+        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MailboxesOf(_actors()));
+        tally.ProposalSeconds.Instrument =
+            Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
     }
 
     private void ShowStorage(NodeTally tally)
     {
         Gauge("actorquorum.log.size", "By", "Size of the log.", () => tally.LogSizeBytes);
-        Gauge("actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.", () => tally.StateSizeBytes);
-        Gauge("actorquorum.state.quota", "By", "Size of the key-value store from which on puts are refused.", () => tally.StateQuotaBytes);
-        Gauge("actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.", () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
+        Gauge(
+            "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
+            () => tally.StateSizeBytes);
+        Gauge("actorquorum.state.quota", "By", "Size of the key-value store at which puts are refused.", () => tally.StateQuotaBytes);
+        Gauge(
+            "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
+            () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
         tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of each flush of the log.");
         tally.BatchEntries = _meter.CreateHistogram(
             "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
@@ -100,9 +107,15 @@ internal sealed class NodeInstruments : IDisposable
         Counters(
             "actorquorum.peer.messages.dropped", "{message}", "Messages to a member that were not sent.",
             () => OfPeers(tally, peer => peer.Dropped));
-        Counters("actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.", () => OfPeers(tally, peer => peer.Lost));
-        Gauges("actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.", () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
-        Gauges("actorquorum.peer.queue.messages", "{message}", "Messages that wait to be written to a member.", () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).QueuedMessages));
+        Counters(
+            "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.",
+            () => OfPeers(tally, peer => peer.Lost));
+        Gauges(
+            "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
+            () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+        Gauges(
+            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to a member.",
+            () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).QueuedMessages));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
 
@@ -130,5 +143,6 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableGauge(name, values, unit, description);
 
     private Histogram<double> Durations(string name, string description) =>
-        _meter.CreateHistogram(name, "s", description, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
+        _meter.CreateHistogram(
+            name, "s", description, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
 }

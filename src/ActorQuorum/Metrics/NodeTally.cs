@@ -5,7 +5,7 @@ using ActorQuorum.Core.Raft;
 namespace ActorQuorum.Metrics;
 
 /// <summary>
-/// The counters of a node. Only the owning actor writes a counter, so counting needs no lock. Readers can see a slightly old value.
+/// The counters of a node. Only the owning actor writes a counter, so counting needs no lock. Readers may see a slightly stale value.
 /// A <see cref="DurationTally"/> always counts. Other histograms record only while metrics are collected.
 /// </summary>
 internal sealed class NodeTally
@@ -22,7 +22,7 @@ internal sealed class NodeTally
 
     public long SerializableReads { get; set; }
 
-    /// <summary>The number of requests. If all members add theirs, each request of the cluster is counted once.</summary>
+    /// <summary>Summing this over all members counts each request to the cluster exactly once.</summary>
     public long Requests => Proposals + LinearizableReads + SerializableReads + KeepAlives;
 
     public long Leases { get; set; }
@@ -30,7 +30,7 @@ internal sealed class NodeTally
     /// <summary>The number of keep-alives that this node answered as the leader.</summary>
     public long KeepAlives { get; set; }
 
-    /// <summary>The number of leases that this node let expire as the leader.</summary>
+    /// <summary>The number of leases that this node expired as the leader.</summary>
     public long LeasesExpired { get; set; }
 
     /// <summary>The number of requests forwarded to the leader.</summary>
@@ -39,12 +39,12 @@ internal sealed class NodeTally
     /// <summary>The number of requests that followers forwarded to this node.</summary>
     public long ReceivedForwarded { get; set; }
 
-    /// <summary>The number of entries that this node learned to be committed.</summary>
+    /// <summary>The number of entries that this node knows to be committed.</summary>
     public long Commits { get; set; }
 
     public long Applied { get; set; }
 
-    /// <summary>The index of the last entry applied. It is up to date before the node answers a read that waited for the entry.</summary>
+    /// <summary>Updated before the node answers any read that was waiting for this index.</summary>
     public long AppliedIndex
     {
         get => Volatile.Read(ref _appliedIndex);
@@ -53,16 +53,15 @@ internal sealed class NodeTally
 
     public long Revision { get; set; }
 
-    /// <summary>The revision up to which the key-value store is compacted.</summary>
     public long CompactedRevision { get; set; }
 
-    /// <summary>The approximate memory of the key-value store.</summary>
+    /// <summary>The approximate memory usage of the key-value store.</summary>
     public long StateSizeBytes { get; set; }
 
-    /// <summary>The size from which on the leader refuses commands that need memory.</summary>
+    /// <summary>The store size at which the leader starts refusing commands that consume memory.</summary>
     public long StateQuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The revision to compact because old versions take too much memory, or 0.</summary>
+    /// <summary>The revision to compact up to because old versions use too much memory. Zero if there is no need.</summary>
     public long SurplusRevision { get; set; }
 
     /// <summary>Whether compacted versions are being removed.</summary>
@@ -70,7 +69,6 @@ internal sealed class NodeTally
 
     public long LogSizeBytes { get; set; }
 
-    /// <summary>How often this node was a candidate.</summary>
     public long ElectionsStarted { get; set; }
 
     public long ElectionsWon { get; set; }
@@ -81,7 +79,6 @@ internal sealed class NodeTally
     /// <summary>The time from when the leader accepts a command until it is applied.</summary>
     public DurationTally ProposalSeconds { get; } = new();
 
-    /// <summary>The duration of each flush of the log.</summary>
     public DurationTally FsyncSeconds { get; } = new();
 
     /// <summary>The number of entries written with one flush.</summary>
@@ -97,13 +94,11 @@ internal sealed class NodeTally
     /// <summary>Returns the counters for another member, or null if it is unknown.</summary>
     public PeerTally? Of(MemberId peer) => _peers.GetValueOrDefault(peer);
 
-    /// <summary>Counts a failed request. The callers' threads use this too, so it is atomic.</summary>
+    /// <summary>Counts a failed request. Atomic, because it is also called from outside the actors.</summary>
     public void Failed(QuorumError error) => Interlocked.Increment(ref _failures[(int)error]);
 
-    /// <summary>Returns the number of requests that failed with this error.</summary>
     public long Failures(QuorumError error) => Interlocked.Read(ref _failures[(int)error]);
 
-    /// <summary>Counts the entries up to a new commit index.</summary>
     public void Advanced(long commitIndex)
     {
         Commits += Math.Max(0, commitIndex - _commitIndex);

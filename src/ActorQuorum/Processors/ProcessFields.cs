@@ -6,11 +6,10 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.Processors;
 
 /// <summary>
-/// The fields of a command for a processor (ProcessRequest in command.proto). The bytes refer to the memory of the request.
+/// The fields of a processor command (ProcessRequest in command.proto). Byte fields are slices of the request.
 /// </summary>
 internal struct ProcessFields : IWireFields
 {
-    /// <summary>The longest name, in ASCII characters.</summary>
     public const int NameLimit = 64;
 
     private const int NameField = 1;
@@ -18,12 +17,12 @@ internal struct ProcessFields : IWireFields
 
     private ReadOnlyMemory<byte> _name;
 
-    /// <summary>The processor's name. Read it only after the request was checked.</summary>
+    /// <summary>The processor's name. It is meaningful only after the request has been validated.</summary>
     public readonly string Name => Encoding.ASCII.GetString(_name.Span);
 
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
-    /// <summary>Whether a text is a valid name. The allowed characters need no escaping in a log line.</summary>
+    /// <summary>Names are restricted to characters that need no escaping in a log line.</summary>
     public static bool IsName(ReadOnlySpan<byte> name)
     {
         if (name.Length is 0 or > NameLimit) return false;
@@ -33,7 +32,6 @@ internal struct ProcessFields : IWireFields
         return true;
     }
 
-    /// <summary>Reads and checks a request. Returns the reason why it is invalid, or null.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
     {
         fields = default;
@@ -42,7 +40,6 @@ internal struct ProcessFields : IWireFields
             : null;
     }
 
-    /// <summary>Encodes a command for a processor.</summary>
     public static ReadOnlyMemory<byte> Encode(string name, ReadOnlySpan<byte> payload)
     {
         var nameBytes = Encoding.UTF8.GetBytes(name);

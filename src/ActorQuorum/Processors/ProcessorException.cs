@@ -8,8 +8,9 @@ namespace ActorQuorum.Processors;
 public sealed class ProcessorException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="message">Why the command is refused. It must be the same on every node. Only the first 1000 characters are
-    /// sent.</param>
+    /// <param name="message">
+    /// Why the command is refused. The message must be the same on every node. Only the first 1000 characters are sent.
+    /// </param>
     /// <param name="innerException">The cause, if there is one. It is not sent to the caller.</param>
     public ProcessorException(string message, Exception? innerException = null)
         : base(message, innerException)

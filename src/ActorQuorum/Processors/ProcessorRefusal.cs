@@ -2,7 +2,7 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.Processors;
 
 /// <summary>
-/// The reasons for refusing a command for a processor, with gRPC's codes. They must be the same on every node, so they contain no text from
+/// The errors of processor commands, with their gRPC codes. They must be the same on every node, so they contain no text from
 /// exceptions other than <see cref="ProcessorException"/>.
 /// </summary>
 internal static class ProcessorRefusal
@@ -11,8 +11,8 @@ internal static class ProcessorRefusal
     public const int FailedCode = 10;
 
     /// <summary>
-    /// The processor does not exist (gRPC's UNIMPLEMENTED). Leaders of earlier releases send this code for <see
-    /// cref="QuorumError.UnknownProcessor"/>.
+    /// The processor does not exist (gRPC's UNIMPLEMENTED). A leader that runs an earlier release sends this code instead of
+    /// <see cref="QuorumError.UnknownProcessor"/>.
     /// </summary>
     public const int UnknownCode = 12;
 
@@ -21,9 +21,10 @@ internal static class ProcessorRefusal
     private const int MembersShown = 7;
 
     public static Refusal BadName { get; } = new(
-        InvalidArgument, $"actorquorum: a processor's name has 1 to {ProcessFields.NameLimit} letters (a-z, A-Z), digits, '.', '_' and '-'");
+        InvalidArgument,
+        $"actorquorum: a processor's name must have 1 to {ProcessFields.NameLimit} letters (a-z, A-Z), digits, '.', '_' and '-'");
 
-    /// <summary>The leader does not have the processor, so it does not log the command.</summary>
+    /// <summary>The leader does not have the processor, so it does not append the command.</summary>
     public static string Unknown(string name, string leader) =>
         $"the leader {leader} has no processor '{name}': add it on every member before you send commands to it";
 
@@ -31,10 +32,9 @@ internal static class ProcessorRefusal
         $"{Listed(members)} {(members.Count == 1 ? "runs" : "run")} a build without processor '{name}': roll the build out there first";
 
     public static string NoAnswer(string name, IReadOnlyCollection<string> members) =>
-        $"whether {Listed(members)} could apply processor '{name}' is not known, for no word came from there of which processors {(members.Count == 1 ? "it has" : "they have")}: "
-        + "repeat the command, or update ActorQuorum there to the leader's release";
+        $"{Listed(members)} did not report whether {(members.Count == 1 ? "it has" : "they have")} processor '{name}': "
+        + "retry the command, or upgrade all members to the leader's ActorQuorum release";
 
-    /// <summary>The handler refused the command with a message.</summary>
     public static Refusal Said(string name, string text) => new(
         FailedCode, $"actorquorum: the processor '{name}' refused: {(text.Length > TextLimit ? text[..TextLimit] : text)}");
 

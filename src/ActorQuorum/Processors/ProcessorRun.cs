@@ -2,7 +2,7 @@ using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.Processors;
 
-/// <summary>Runs one command for a processor. Its writes get one new revision.</summary>
+/// <summary>Runs one processor command. All its writes share one new revision.</summary>
 internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet processors)
 {
     [ThreadStatic]
@@ -10,7 +10,6 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
 
     public ReadOnlyMemory<byte> Result { get; private set; }
 
-    /// <summary>Whether the handler wrote something.</summary>
     public bool HasChanged { get; private set; }
 
     /// <summary>Runs a command. Returns null, or the reason why it was refused. A refused command changes nothing.</summary>
@@ -32,20 +31,21 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
     }
 
     /// <summary>
-    /// Throws if a handler runs on this thread. A request to its own node would wait forever, and one to another node would be sent by
-    /// every member.
+    /// Prevents handlers from sending requests. A request to the handler's own node would deadlock, and a request to another node
+    /// would be sent once by every member.
     /// </summary>
-    /// <exception cref="InvalidOperationException">A handler runs on this thread.</exception>
+    /// <exception cref="InvalidOperationException">A handler is running on this thread.</exception>
     public static void RefuseWithin()
     {
         if (t_isRunning)
         {
             throw new InvalidOperationException(
-                "A processor asked a node for something. It must use only the store that is passed to it, because the node waits for it.");
+                "A processor cannot send requests to a node, because that could deadlock. Use only the store that is passed to it.");
         }
     }
 
-    private Refusal? Call(string name, ProcessorHandler handler, ProcessorTransaction transaction, ReadOnlyMemory<byte> payload, long logIndex)
+    private Refusal? Call(
+        string name, ProcessorHandler handler, ProcessorTransaction transaction, ReadOnlyMemory<byte> payload, long logIndex)
     {
         t_isRunning = true;
         try
@@ -58,8 +58,8 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
         }
         catch (Exception e) when (e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
-            // Memory and stack sizes differ between machines, so running out of them stops the node. All other exceptions have the same
-            // result on every node.
+            // Running out of memory or stack depends on the machine, so those exceptions must stop the node. A deterministic handler
+            // throws any other exception on every node.
             if (transaction.Overrun is { } overrun) return ProcessorRefusal.Said(name, overrun);
             if (e is ProcessorException) return ProcessorRefusal.Said(name, e.Message);
             processors.TellFailed(name, logIndex, e);
@@ -72,7 +72,7 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
         }
     }
 
-    /// <summary>Writes the final value of each key again, because a key can have only one version per revision.</summary>
+    /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
     private bool WriteAnew(IReadOnlyCollection<Bytes> written, KeyIndexRoot before)
     {
         var outcome = index.Current;

@@ -8,9 +8,10 @@ namespace ActorQuorum.Processors;
 /// <summary>The processors of a node, by name. They cannot change while the node runs.</summary>
 /// <param name="handlers">The handlers by name.</param>
 /// <param name="failed">Called when a handler fails, with its name, the index of the command and the exception.</param>
-internal sealed class ProcessorSet(IEnumerable<KeyValuePair<string, ProcessorHandler>> handlers, Action<string, long, Exception>? failed = null)
+internal sealed class ProcessorSet(
+    IEnumerable<KeyValuePair<string, ProcessorHandler>> handlers, Action<string, long, Exception>? failed = null)
 {
-    /// <summary>The largest number of processors per node. With the limit for a name, all names together have at most 16 KiB.</summary>
+    /// <summary>The maximum number of processors per node. It keeps the list of their names within 16 KiB.</summary>
     public const int CountLimit = 256;
 
     private readonly FrozenDictionary<string, ProcessorHandler> _handlers = handlers.ToFrozenDictionary(StringComparer.Ordinal);
@@ -20,13 +21,13 @@ internal sealed class ProcessorSet(IEnumerable<KeyValuePair<string, ProcessorHan
     /// <summary>The names, in ordinal order.</summary>
     public ImmutableArray<string> Names { get; } = [.. handlers.Select(handler => handler.Key).Order(StringComparer.Ordinal)];
 
-    /// <summary>Whether a name is in a list that is in ordinal order.</summary>
+    /// <remarks><paramref name="names"/> must be sorted in ordinal order.</remarks>
     public static bool IsAmong(ImmutableArray<string> names, string name) => names.BinarySearch(name, StringComparer.Ordinal) >= 0;
 
-    /// <summary>Returns why a text is not a valid processor name, or null if it is.</summary>
+    /// <summary>Returns an error message, or null if the name is valid.</summary>
     public static string? ValidateName(string name) => ProcessFields.IsName(Encoding.UTF8.GetBytes(name))
         ? null
-        : $"A processor's name has 1 to {ProcessFields.NameLimit} letters (a-z, A-Z), digits, '.', '_' and '-'; this is \"{name}\".";
+        : $"A processor's name must have 1 to {ProcessFields.NameLimit} letters (a-z, A-Z), digits, '.', '_' and '-', but is \"{name}\".";
 
     public bool TryFind(string name, [NotNullWhen(true)] out ProcessorHandler? handler) => _handlers.TryGetValue(name, out handler);
 

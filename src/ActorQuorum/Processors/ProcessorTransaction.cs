@@ -9,13 +9,13 @@ namespace ActorQuorum.Processors;
 /// </summary>
 public sealed class ProcessorTransaction
 {
-    /// <summary>The largest number of reads, writes and keys in ranges, counted together.</summary>
+    /// <summary>The maximum number of operations per command. Each read, each write and each key returned by a range counts.</summary>
     public const int OperationLimit = 100_000;
 
-    /// <summary>The largest total size of written keys and values.</summary>
+    /// <summary>The maximum total size of written keys and values.</summary>
     public const int WriteLimitBytes = 16 << 20;
 
-    /// <summary>The largest size of a result.</summary>
+    /// <summary>The maximum size of a result.</summary>
     public const int ResultLimitBytes = 1 << 20;
 
     private readonly KeyIndex _index;
@@ -75,9 +75,9 @@ public sealed class ProcessorTransaction
         return true;
     }
 
-    /// <summary>Reads the first keys of a range and their values, in the order of the keys.</summary>
+    /// <summary>Reads the first keys of a range and their values, in key order.</summary>
     /// <param name="range">The range of keys.</param>
-    /// <param name="limit">The largest number of keys to return.</param>
+    /// <param name="limit">The maximum number of keys to return.</param>
     /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000)
     {
@@ -97,7 +97,7 @@ public sealed class ProcessorTransaction
 
     /// <summary>Counts the keys in a range.</summary>
     /// <param name="range">The range of keys.</param>
-    /// <returns>The number of keys. The cost does not depend on it.</returns>
+    /// <returns>The number of keys. The call counts as one operation, however many keys there are.</returns>
     public int Count(StoreRange range)
     {
         ArgumentNullException.ThrowIfNull(range);

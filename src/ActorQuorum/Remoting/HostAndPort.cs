@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>An address in the format of the configuration: host:port, with IPv6 in brackets.</summary>
+/// <summary>An address as written in the configuration: host:port, with IPv6 in brackets.</summary>
 /// <param name="Host">A name or an IP address.</param>
 /// <param name="Port">The TCP port; zero lets the system choose one to listen on.</param>
 internal readonly record struct HostAndPort(string Host, int Port)
@@ -12,8 +12,6 @@ internal readonly record struct HostAndPort(string Host, int Port)
     /// <summary>The host in the format of a URI, with IPv6 in brackets.</summary>
     public string UriHost => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host;
 
-    /// <summary>Parses an address.</summary>
-    /// <exception cref="ArgumentException">The text is not an address.</exception>
     public static HostAndPort Parse(string text)
     {
         var colon = text.LastIndexOf(':');
@@ -36,12 +34,12 @@ internal readonly record struct HostAndPort(string Host, int Port)
     }
 
     /// <summary>Parses an address to connect to.</summary>
-    /// <exception cref="ArgumentException">The text is not an address, or it has no port.</exception>
+    /// <exception cref="ArgumentException">The text is not an address, or its port is zero.</exception>
     public static HostAndPort ParseDialled(string text) => Parse(text) is { Port: > 0 } address
         ? address
         : throw new ArgumentException($"\"{text}\" has no port.", nameof(text));
 
-    /// <summary>Resolves the addresses of the host. Each call resolves them again, because a host can move.</summary>
+    /// <summary>Resolves the host. The result is not cached, because a host's addresses can change.</summary>
     public async Task<IPAddress[]> ResolveAsync(CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(Host, out var literal))
@@ -53,6 +51,5 @@ internal readonly record struct HostAndPort(string Host, int Port)
         return addresses.Length > 0 ? addresses : throw new SocketException((int)SocketError.HostNotFound);
     }
 
-    /// <inheritdoc/>
     public override string ToString() => $"{UriHost}:{Port}";
 }

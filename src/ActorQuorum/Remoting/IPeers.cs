@@ -8,21 +8,17 @@ namespace ActorQuorum.Remoting;
 internal interface IPeers
 {
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
-    /// <param name="message">The message; it names its receiver.</param>
-    /// <returns>False if the message was certainly not sent.</returns>
+    /// <returns>False if the message definitely was not sent.</returns>
     bool Send(RaftMessage message);
 
     /// <summary>Sends any other message to the actor that handles its kind.</summary>
-    /// <returns>False if the message was certainly not sent.</returns>
+    /// <returns>False if the message definitely was not sent.</returns>
     bool Send(MemberId to, PeerMessage message);
 
-    /// <summary>Makes a member known, or changes its address. Messages from unknown members are refused.</summary>
-    /// <param name="member">The member.</param>
-    /// <param name="address">Where it listens.</param>
+    /// <summary>Registers a member or changes its address. Messages from unknown members are refused.</summary>
     void Connect(MemberId member, PeerAddress address);
 
-    /// <summary>Forgets a member. Nothing is sent to it or accepted from it any more.</summary>
-    /// <param name="member">The member.</param>
+    /// <summary>Unregisters a member, so that messages are no longer sent to it or accepted from it.</summary>
     void Disconnect(MemberId member);
 
     PeerConnection GetConnectionStatus(MemberId member);
@@ -39,9 +35,9 @@ internal sealed record PeerLost(MemberId Peer);
 
 /// <summary>A node of this cluster that is not a known member sent a message.</summary>
 /// <param name="Peer">The node.</param>
-/// <param name="Address">The address at which it says that it listens.</param>
+/// <param name="Address">The node's advertised address.</param>
 internal sealed record UnknownPeerConnected(MemberId Peer, PeerAddress Address)
 {
-    /// <summary>The time when it started, in milliseconds since 1970. Zero outside the constant election.</summary>
+    /// <summary>The node's start time in Unix milliseconds. Zero outside the constant election.</summary>
     public long BirthMs { get; init; }
 }

@@ -3,8 +3,8 @@ using Akka.Actor.Setup;
 namespace ActorQuorum.Remoting;
 
 /// <summary>
-/// The messages from peers that wait in the mailboxes of one actor system. While there are too many, the transport reads nothing more,
-/// because Akka's transports have no back-pressure of their own.
+/// Counts the peer messages queued in an actor system's mailboxes. The transport stops reading while there are too many,
+/// because Akka's transports have no backpressure of their own.
 /// </summary>
 internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
 {
@@ -15,19 +15,16 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
 
     public long Messages => Volatile.Read(ref _messages);
 
-    /// <summary>The total size of the waiting messages.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     public bool IsFull => Messages >= messageLimit || Bytes >= byteLimit;
 
-    /// <summary>Counts a message that begins to wait.</summary>
     public void Add(int sizeBytes)
     {
         Interlocked.Increment(ref _messages);
         Interlocked.Add(ref _bytes, sizeBytes);
     }
 
-    /// <summary>Counts a message that no longer waits.</summary>
     public void Remove(int sizeBytes)
     {
         Interlocked.Decrement(ref _messages);
@@ -36,7 +33,7 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
     }
 
     /// <summary>
-    /// Waits until there is room. Completes at once unless a limit is reached, otherwise when both counts have fallen to half their limits.
+    /// Completes immediately if no limit is reached. Otherwise, waits until both counts have dropped to half their limits.
     /// </summary>
     public Task WaitForRoomAsync()
     {
@@ -48,7 +45,7 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
             room = _room.Task;
         }
 
-        // The last message may have left before _room was set.
+        // The last message may have been dequeued before _room was set.
         Interlocked.MemoryBarrier();
         if (HasRoom) Release();
         return room;

@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Receives the messages of other nodes for an actor system. Refuses all of them until it is opened.</summary>
+/// <summary>The entry point for messages from other nodes. Refuses all messages unless it is open.</summary>
 internal sealed class InboundPeers : IExtension
 {
     private volatile RemotePeers? _peers;
@@ -13,10 +13,8 @@ internal sealed class InboundPeers : IExtension
 
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Accepts messages from now on.</summary>
     public void Open(RemotePeers peers) => _peers = peers;
 
-    /// <summary>Refuses all messages again.</summary>
     public void Close() => _peers = null;
 
     /// <summary>Decodes and checks a message.</summary>
@@ -37,7 +35,8 @@ internal sealed class InboundPeers : IExtension
             }
             catch (MalformedMessageException e)
             {
-                peers.LogRefusal(header, new(PeerRefusal.Malformed, $"a message of {PeerGate.NameOf(header)} is malformed: {e.Message}."));
+                peers.LogRefusal(
+                    header, new(PeerRefusal.Malformed, $"a message from {PeerGate.NameOf(header)} is malformed: {e.Message}."));
             }
         }
 

@@ -6,8 +6,8 @@ namespace ActorQuorum.Remoting;
 internal sealed class LogThrottle(TimeProvider time, TimeSpan period)
 {
     /// <summary>
-    /// The number of periods between two warnings about a node of another cluster, or one without a valid certificate. Such a node keeps
-    /// trying to connect until somebody changes its settings, so more warnings would not help.
+    /// The number of periods between warnings about a node from another cluster or with an invalid certificate. The node keeps
+    /// reconnecting until an operator fixes its settings, so more frequent warnings would not help.
     /// </summary>
     public const int ForeignPeriods = 60;
 
@@ -15,9 +15,7 @@ internal sealed class LogThrottle(TimeProvider time, TimeSpan period)
     private readonly Lock gate = new();
     private readonly Dictionary<string, long> last = [];
 
-    /// <summary>Whether a warning of this kind may be written now.</summary>
-    /// <param name="kind">The kind.</param>
-    /// <param name="periods">The number of periods in which no other warning of this kind is allowed.</param>
+    /// <summary>Returns true at most once per kind within the given number of periods.</summary>
     public bool Allows(string kind, int periods = 1)
     {
         var now = time.GetTimestamp();
@@ -28,7 +26,7 @@ internal sealed class LogThrottle(TimeProvider time, TimeSpan period)
                 return false;
             }
 
-            // The memory is limited, so a warning may be repeated too early.
+            // Bound memory use, at the cost of occasionally repeating a warning early.
             if (last.Count >= KindsLimit)
             {
                 last.Clear();

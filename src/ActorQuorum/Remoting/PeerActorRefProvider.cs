@@ -5,8 +5,8 @@ using Akka.Remote;
 namespace ActorQuorum.Remoting;
 
 /// <summary>
-/// Akka.Remote's provider, with one difference: received messages for the actors of <see cref="PeerRouting"/> are always for this node.
-/// Akka would drop a message if the sender used another host name than this node's settings, for example localhost instead of 127.0.0.1.
+/// Extends Akka.Remote's provider to deliver peer messages locally, whichever host name they are addressed to. By default, Akka
+/// drops a message whose host name differs from this node's configured one, such as localhost instead of 127.0.0.1.
 /// </summary>
 internal sealed class PeerActorRefProvider(string systemName, Settings settings, EventStream eventStream)
     : RemoteActorRefProvider(systemName, settings, eventStream), IRemoteActorRefProvider

@@ -6,12 +6,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>
-/// Validates the information that nodes of the constant election send about themselves and about others.
-/// </summary>
+/// <summary>Validates the contact details that nodes exchange in the constant election.</summary>
 internal static class PeerContact
 {
-    /// <summary>The maximum size of an address, as in DNS.</summary>
+    /// <summary>The maximum length of a host name, as in DNS.</summary>
     public const int HostLimitBytes = 255;
 
     private const int ZeroWidthNonJoiner = 0x200C;
@@ -20,19 +18,19 @@ internal static class PeerContact
     private static readonly SearchValues<char> HostCharacters =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:%");
 
-    /// <summary>Returns the address at which a member listens.</summary>
     public static PeerAddress AddressOf(VotingMember member) => new(member.Name, new HostAndPort(member.Host, member.Port).ToString());
 
-    /// <summary>Returns why a text is not a valid name, or null if it is.</summary>
+    /// <summary>Returns an error message, or null if the name is valid.</summary>
     public static string? ValidateName(string name) =>
-        name.Length is 0 or > VotingOptions.NameLength ? $"a name has 1 to {VotingOptions.NameLength} characters, but this one has {name.Length}"
-        : !IsUnicode(name) ? "a name must be valid Unicode, but this one contains half a character"
+        name.Length is 0 or > VotingOptions.NameLength
+            ? $"a name must have 1 to {VotingOptions.NameLength} characters, but this one has {name.Length}"
+        : !IsUnicode(name) ? "a name must be valid Unicode, but this one contains an unpaired surrogate"
         : name.EnumerateRunes().Any(IsUnsafeInLog) ? "a name must not contain control characters, line breaks or invisible characters"
         : null;
 
     /// <summary>
-    /// Whether this character can forge log lines: it ends the line, changes its direction or is invisible. The two joiners are allowed,
-    /// because some scripts need them.
+    /// Whether a character could be used to forge log lines because it ends the line, changes the text direction or is invisible.
+    /// The two zero-width joiners are allowed, because some writing systems need them.
     /// </summary>
     public static bool IsUnsafeInLog(Rune character) => Rune.GetUnicodeCategory(character) switch
     {
@@ -41,7 +39,7 @@ internal static class PeerContact
         _ => false,
     };
 
-    /// <summary>Returns why a node's information about itself or another node is invalid, or null.</summary>
+    /// <summary>Returns an error message, or null if the contact details are valid.</summary>
     public static string? Validate(VotingMember member) => ValidateName(member.Name) ?? member switch
     {
         { Id.IsNone: true } => "its id is missing",
@@ -51,10 +49,10 @@ internal static class PeerContact
         _ => null,
     };
 
-    /// <summary>Whether a text can be an address or a host name. Each allowed character has one byte.</summary>
+    /// <summary>Whether the text could be an IP address or a host name. Only ASCII is allowed, so its length is its byte count.</summary>
     public static bool IsHost(string text) => text.Length is > 0 and <= HostLimitBytes && !text.AsSpan().ContainsAnyExcept(HostCharacters);
 
-    /// <summary>Whether a name can be written as UTF-8 and read again. Half a surrogate pair cannot.</summary>
+    /// <summary>Whether the name survives a round trip through UTF-8. An unpaired surrogate does not.</summary>
     private static bool IsUnicode(string name)
     {
         for (var rest = name.AsSpan(); !rest.IsEmpty;)

@@ -4,10 +4,9 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Why a message is refused.</summary>
 internal enum PeerRefusal
 {
-    /// <summary>It breaks the schema or its rules.</summary>
+    /// <summary>The message cannot be parsed or fails validation.</summary>
     Malformed,
 
     /// <summary>The sender uses another version of the protocol.</summary>
@@ -25,37 +24,32 @@ internal enum PeerRefusal
     /// <summary>The sender is not a known member.</summary>
     NotAMember,
 
-    /// <summary>The sender is unknown, and its message does not contain its address. A later one will.</summary>
+    /// <summary>The sender is unknown and did not include its address. A later message will include it.</summary>
     NoContact,
 
-    /// <summary>Too many unknown nodes were accepted already.</summary>
+    /// <summary>The limit on unknown peers has been reached.</summary>
     Full,
 }
 
-/// <summary>The reason why a message is refused.</summary>
-/// <param name="Reason">The kind of reason.</param>
-/// <param name="Text">The explanation for the log.</param>
+/// <summary>Why a message was refused, with an explanation for the log.</summary>
 internal sealed record PeerRejection(PeerRefusal Reason, string Text);
 
 /// <summary>Decides which messages this node accepts.</summary>
 internal static class PeerGate
 {
-    /// <summary>The version of peer.proto. It rises only when an older node cannot read the messages.</summary>
+    /// <summary>The version of peer.proto. Increment it only for changes that older nodes cannot read.</summary>
     public const uint ProtocolVersion = 2;
 
     private const int ShownCharacters = 500;
 
-    /// <summary>Returns why this node refuses a message, or null if it accepts the message. The first failed check is the answer.</summary>
-    /// <param name="self">This node.</param>
-    /// <param name="header">The message's header.</param>
-    /// <param name="isKnown">Whether the sender is a known member.</param>
+    /// <summary>Returns the first reason to refuse a message, or null to accept it.</summary>
     public static PeerRejection? Validate(PeerOptions self, in MessageHeader header, bool isKnown)
     {
         if (header.ProtocolVersion != ProtocolVersion)
         {
             return new(PeerRefusal.ProtocolVersion,
-                $"{NameOf(self)} uses version {ProtocolVersion} of the peer protocol, but {NameOf(header)} uses version {header.ProtocolVersion}. "
-                + "Run the same release on both.");
+                $"{NameOf(self)} uses version {ProtocolVersion} of the peer protocol, "
+                + $"but {NameOf(header)} uses version {header.ProtocolVersion}. Run the same release on both.");
         }
 
         if (header.ClusterId != self.ClusterId)
@@ -74,7 +68,7 @@ internal static class PeerGate
         if (header.From == self.Self)
         {
             return new(PeerRefusal.SameMember,
-                $"the sender says that it is {NameOf(self)} (member {self.Self}), which listens here. "
+                $"the sender claims to be {NameOf(self)} (member {self.Self}), which listens here. "
                 + "Two nodes may have the same name: compare node.name.");
         }
 
@@ -86,7 +80,7 @@ internal static class PeerGate
         return isKnown ? null : ValidateUnknown(self, header);
     }
 
-    /// <summary>Shortens a text from another node to one safe line for the log.</summary>
+    /// <summary>Truncates and sanitizes text from another node so that it is safe to log.</summary>
     public static string Shown(string text)
     {
         var shown = text.Length > ShownCharacters ? text[..ShownCharacters] + "…" : text;
@@ -97,7 +91,9 @@ internal static class PeerGate
 
     /// <summary>Returns the sender's name and address if the message contains them, otherwise its id.</summary>
     public static string NameOf(in MessageHeader header) =>
-        header.Contact is { Name.Length: > 0 } contact ? Shown($"{contact.Name} at {contact.Host}:{contact.Port}") : $"member {header.From}";
+        header.Contact is { Name.Length: > 0 } contact
+            ? Shown($"{contact.Name} at {contact.Host}:{contact.Port}")
+            : $"member {header.From}";
 
     private static PeerRejection? ValidateUnknown(PeerOptions self, in MessageHeader header)
     {

@@ -10,10 +10,10 @@ internal sealed record PeerOptions
 
     public required MemberId Self { get; init; }
 
-    /// <summary>The random number of this node's data directory; never zero.</summary>
+    /// <summary>Identifies this node's data directory. Never zero.</summary>
     public required ulong Incarnation { get; init; }
 
-    /// <summary>A random number of this process. It tells other members that this node has restarted.</summary>
+    /// <summary>A random id for this process, which lets other members detect a restart.</summary>
     public ulong Process { get; init; } = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
 
     /// <summary>This node's name and address. The start time is set only in the constant election.</summary>
@@ -22,15 +22,14 @@ internal sealed record PeerOptions
     public IReadOnlyDictionary<MemberId, PeerAddress> Peers { get; init; } = new Dictionary<MemberId, PeerAddress>();
 
     /// <summary>
-    /// Returns whether to accept messages from unknown nodes of this cluster now. Null means never. The constant election always accepts them. A Raft
-    /// node accepts them while it knows no leader, because a new member may have become the leader.
+    /// Returns whether messages from unknown nodes of this cluster are currently accepted. Null means never. The constant election
+    /// always accepts them. A Raft node accepts them while it has no leader, because a new member may have become the leader.
     /// </summary>
     public Func<bool>? AcceptsUnknownPeers { get; init; }
 
     /// <summary>The maximum size of a message without its header (<c>limits.frame-size</c>).</summary>
     public int FrameSizeBytes { get; init; } = 8 << 20;
 
-    /// <summary>The maximum number of unknown nodes that are accepted.</summary>
     public int UnknownPeerLimit { get; init; } = 1024;
 
     /// <summary>The minimum time between two identical warnings about a member.</summary>

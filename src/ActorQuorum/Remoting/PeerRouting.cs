@@ -4,16 +4,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Determines which actor of the receiver handles a message.</summary>
+/// <summary>Determines which actor on the receiving node handles a message.</summary>
 internal static class PeerRouting
 {
-    /// <summary>The actor for Raft messages.</summary>
     public const string Election = "election";
-
-    /// <summary>The actor for messages about snapshots.</summary>
     public const string Snapshots = "snapshots";
-
-    /// <summary>The actor for all other messages.</summary>
     public const string Node = "node";
 
     /// <summary>Returns the name of the actor below /user that handles a message.</summary>
@@ -27,7 +22,7 @@ internal static class PeerRouting
     /// <summary>Whether a path belongs to an actor that handles messages from peers.</summary>
     public static bool IsReceiver(ActorPath path) => path.Elements is ["user", Election or Snapshots or Node];
 
-    /// <summary>Returns the message in the form for its actor.</summary>
+    /// <summary>Wraps a received message in the type that its actor expects.</summary>
     public static object Delivery(MemberId from, PeerMessage message, int sizeBytes = 0) => message is Consensus(var raft)
         ? new ReceivedFromWire(raft) { SizeBytes = sizeBytes }
         : new FromPeer(from, message) { SizeBytes = sizeBytes };
@@ -36,7 +31,8 @@ internal static class PeerRouting
     /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for
     /// ballots, and for messages that leaders, candidates and new members send repeatedly. All other messages stay short.
     /// </summary>
-    public static bool StatesContact(PeerMessage message) => message is Ballot or Greeting or Consensus { Message: Heartbeat or RequestVote or Introduction };
+    public static bool StatesContact(PeerMessage message) =>
+        message is Ballot or Greeting or Consensus { Message: Heartbeat or RequestVote or Introduction };
 
     private sealed record ReceivedFromWire(RaftMessage Message) : Received(Message), IFromWire
     {

@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Another member and its connection state. <see cref="RemotePeers"/> changes this state under a lock, but reads it without one.</summary>
+/// <summary>Another member and its connection state, which <see cref="RemotePeers"/> writes under a lock and reads lock-free.</summary>
 internal sealed class RemotePeer
 {
     private readonly IActorRef _election;
@@ -14,10 +14,7 @@ internal sealed class RemotePeer
     private bool _isConnected;
     private ulong _process;
 
-    /// <summary>Resolves the member's actors.</summary>
-    /// <param name="system">This node's actor system. All members' systems have the same name.</param>
-    /// <param name="header">The header of all messages to the member.</param>
-    /// <param name="address">The member's name and address.</param>
+    /// <summary>Resolves the member's actors. This relies on all members using the same actor system name.</summary>
     /// <exception cref="ArgumentException">The address is not host:port.</exception>
     public RemotePeer(ExtendedActorSystem system, in MessageHeader header, PeerAddress address)
     {
@@ -41,20 +38,19 @@ internal sealed class RemotePeer
 
     public Address Address { get; }
 
-    /// <summary>Whether the address is this node's own. The member is then an earlier run of this node, or the configuration is wrong.</summary>
+    /// <summary>Whether the member has this node's address. If so, it is an earlier run of this node or is misconfigured.</summary>
     public bool IsThisNode { get; }
 
     /// <summary>Whether the peer connected as an unknown node, and the NodeActor has not added it yet.</summary>
     public bool IsUnknown { get; set; }
 
-    /// <summary>Whether there is a connection, so that messages are sent immediately.</summary>
     public bool IsConnected
     {
         get => Volatile.Read(ref _isConnected);
         set => Volatile.Write(ref _isConnected, value);
     }
 
-    /// <summary>The random number of the member's process. Zero if no message has arrived since the last connection was lost.</summary>
+    /// <summary>The random id of the member's process. Zero if no message has arrived since the connection was last lost.</summary>
     public ulong Process
     {
         get => Volatile.Read(ref _process);

@@ -11,7 +11,7 @@ namespace ActorQuorum.Remoting;
 internal sealed partial class RemotePeers
 {
     /// <summary>
-    /// How often an absent member is contacted. Raft's messages do this too, but two followers may have nothing to send to each other.
+    /// How often to reconnect to disconnected members. Raft messages also trigger a reconnect, but two followers may exchange none.
     /// </summary>
     private static readonly TimeSpan s_callPeriod = TimeSpan.FromSeconds(1);
 
@@ -33,7 +33,7 @@ internal sealed partial class RemotePeers
     /// <summary>Logs why a message was refused, once per member and reason within a period. All unknown senders count as one.</summary>
     public void LogRefusal(in MessageHeader header, PeerRejection rejection)
     {
-        // A node that restarts in the constant election has a new id, and still gets messages for its former one.
+        // In the constant election, a restarted node has a new id, so messages addressed to its old id are expected.
         if (rejection.Reason == PeerRefusal.NoContact || (rejection.Reason == PeerRefusal.WrongReceiver && _options.IsVoting)) return;
         var periods = rejection.Reason == PeerRefusal.Cluster ? LogThrottle.ForeignPeriods : 1;
 
@@ -43,7 +43,7 @@ internal sealed partial class RemotePeers
             _logger.LogWarning("Messages from another node are refused ({Reason}): {Text}", rejection.Reason, rejection.Text);
     }
 
-    private (RemotePeer? Peer, PeerRejection? Validate) AddUnknown(in MessageHeader header)
+    private (RemotePeer? Peer, PeerRejection? Refusal) AddUnknown(in MessageHeader header)
     {
         var contact = header.Contact!;
         var address = new PeerAddress(PeerGate.Shown(contact.Name), new HostAndPort(contact.Host, contact.Port).ToString());
@@ -54,7 +54,9 @@ internal sealed partial class RemotePeers
             if (unknown.Count >= _options.UnknownPeerLimit)
             {
                 if (unknown.Find(peer => !peer.IsConnected) is not { } silent)
-                    return (null, new(PeerRefusal.Full, $"{PeerGate.NameOf(header)} was rejected, because {_options.UnknownPeerLimit} unknown nodes are already connected."));
+                    return (null, new(PeerRefusal.Full,
+                        $"{PeerGate.NameOf(header)} was refused, "
+                        + $"because {_options.UnknownPeerLimit} unknown nodes are already connected."));
                 _peers.TryRemove(silent.Id, out _);
                 Forget(silent);
             }
@@ -68,7 +70,7 @@ internal sealed partial class RemotePeers
     }
 
     /// <summary>
-    /// Handles the first message from a member's process. A previous process may have died without answering its messages.
+    /// Reports a member's restart as a lost connection, because the previous process may have left messages unanswered.
     /// </summary>
     private void OnProcess(RemotePeer peer, ulong process)
     {
@@ -83,7 +85,7 @@ internal sealed partial class RemotePeers
 
     private void OnEvent(AssociationEvent happened)
     {
-        // If two members connect to each other at once, Akka closes one of the connections. This does not count as a loss.
+        // If two members connect to each other simultaneously, Akka closes one of the connections. This does not count as a loss.
         if (happened.IsInbound) return;
         lock (_gate)
         {
@@ -111,11 +113,11 @@ internal sealed partial class RemotePeers
         var wasConnected = peer.IsConnected;
         (peer.IsConnected, peer.Process) = (false, 0);
 
-        // The NodeActor repeats requests when it gets this message, and must not send them over the lost connection.
+        // Notify only after clearing IsConnected, so that the NodeActor does not retry its requests over the lost connection.
         if (wasConnected) TellLost(peer);
         if (peer.LoggedAsConnected == false || _isStopped || !_throttle.Allows($"lost {peer.Id}")) return;
 
-        // Members start one after another, so an absent member is normal at first.
+        // Members start one after another, so an unreachable member is normal at first.
         if (peer.LoggedAsConnected is null)
             _logger.LogInformation("Member {Peer} at {Address} cannot be reached yet: {Reason}.", peer.Name, TextOf(peer.Address), reason);
         else
@@ -123,8 +125,7 @@ internal sealed partial class RemotePeers
         peer.LoggedAsConnected = false;
     }
 
-    /// <summary>Contacts the absent members. An unknown node connects by itself if it still runs.</summary>
-    /// <returns>Whether there are absent members.</returns>
+    /// <summary>Greets the disconnected members and returns whether there were any. Unknown peers must reconnect on their own.</summary>
     private bool CallAbsent()
     {
         var isAnyAbsent = false;
@@ -142,7 +143,7 @@ internal sealed partial class RemotePeers
 
     private static string TextOf(Address address) => $"{address.Host}:{address.Port}";
 
-    /// <summary>Receives connection events from Akka.Remote, and contacts absent members until they are connected.</summary>
+    /// <summary>Receives connection events from Akka.Remote, and keeps reconnecting to disconnected members.</summary>
     private sealed class ConnectionActor(RemotePeers peers) : UntypedActor, IWithTimers
     {
         public ITimerScheduler Timers { get; set; } = null!;
@@ -152,7 +153,8 @@ internal sealed partial class RemotePeers
         protected override void OnReceive(object message)
         {
             if (message is AssociationEvent happened) peers.OnEvent(happened);
-            if (message is Greeting || (message is AssociationEvent { IsInbound: false } and not AssociatedEvent && !Timers.IsTimerActive(Greeting.Instance))) Call();
+            var isConnectionLost = message is AssociationEvent { IsInbound: false } and not AssociatedEvent;
+            if (message is Greeting || (isConnectionLost && !Timers.IsTimerActive(Greeting.Instance))) Call();
         }
 
         private void Call()

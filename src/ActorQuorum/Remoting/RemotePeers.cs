@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>The other members over Akka.Remote. Its methods can be called from any thread.</summary>
+/// <summary>Communicates with the other members over Akka.Remote. This class is thread-safe.</summary>
 internal sealed partial class RemotePeers : IPeers
 {
     private static readonly TimeSpan s_closeDelay = TimeSpan.FromSeconds(1);
@@ -28,16 +28,13 @@ internal sealed partial class RemotePeers : IPeers
     private volatile bool _isStopped;
 
     /// <summary>Prepares the connections. Received messages are refused until <see cref="Start"/>.</summary>
-    /// <param name="system">The node's actor system.</param>
-    /// <param name="options">This node and the members that it knows.</param>
-    /// <param name="logger">The logger for lost and restored connections, and for refused messages.</param>
     public RemotePeers(ActorSystem system, PeerOptions options, ILogger logger)
     {
         (_system, _options, _logger) = ((ExtendedActorSystem)system, options, logger);
         _throttle = new LogThrottle(options.Time, options.WarningPeriod);
         foreach (var (id, address) in options.Peers) Add(id, address);
 
-        // Akka reports a new connection only once, and the node's actors may open it before Start.
+        // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
         _listener = _system.SystemActorOf(Props.Create(() => new ConnectionActor(this)), "peers");
         _system.EventStream.Subscribe(_listener, typeof(AssociationEvent));
         _listener.Tell(Greeting.Instance, ActorRefs.NoSender);
@@ -45,7 +42,7 @@ internal sealed partial class RemotePeers : IPeers
 
     public int Known => _peers.Count;
 
-    /// <summary>Starts to accept messages. The system's actors must exist.</summary>
+    /// <summary>Starts accepting messages. The node's actors must already exist.</summary>
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
     public void Start(IActorRef node)
     {
@@ -70,9 +67,10 @@ internal sealed partial class RemotePeers : IPeers
     {
         if (_isStopped || !_peers.TryGetValue(to, out var peer) || peer.IsThisNode) return false;
 
-        // Forwarded requests can wait until there is a connection, and nobody must wait for an answer from a member that is down.
-        // Everything else is sent, because this opens the connection.
-        if (message is Forward or ProcessorsRequest or SummaryRequest or RequestBatch { Forwards.IsEmpty: false } && !peer.IsConnected) return false;
+        // Do not send requests without a connection, because the caller would wait for a reply from a member that may be down.
+        // All other messages are sent regardless, because sending is what opens the connection.
+        var expectsReply = message is Forward or ProcessorsRequest or SummaryRequest or RequestBatch { Forwards.IsEmpty: false };
+        if (expectsReply && !peer.IsConnected) return false;
         if (!MessageEncoding.Fits(message, _options.FrameSizeBytes))
         {
             LogTooLarge(peer, message);
@@ -100,8 +98,7 @@ internal sealed partial class RemotePeers : IPeers
     /// <remarks>Akka.Remote does not report the lengths of its queues.</remarks>
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true, 0, 0);
 
-    /// <summary>Makes a member known.</summary>
-    /// <returns>Whether it was unknown, or has a new address.</returns>
+    /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)
     {
         if (member.IsNone || member == _options.Self) return false;
@@ -112,7 +109,8 @@ internal sealed partial class RemotePeers : IPeers
         }
         catch (ArgumentException e)
         {
-            if (_throttle.Allows($"address {member}")) _logger.LogWarning("Member {Peer} cannot be reached: {Reason}", address.Name, e.Message);
+            if (_throttle.Allows($"address {member}"))
+                _logger.LogWarning("Member {Peer} cannot be reached: {Reason}", address.Name, e.Message);
             return false;
         }
 
@@ -133,7 +131,10 @@ internal sealed partial class RemotePeers : IPeers
 
     private RemotePeer CreatePeer(MemberId member, PeerAddress address)
     {
-        var header = new MessageHeader(_options.ClusterId, _options.Self, member, _options.Incarnation, _options.Process) { Contact = _options.Contact };
+        var header = new MessageHeader(_options.ClusterId, _options.Self, member, _options.Incarnation, _options.Process)
+        {
+            Contact = _options.Contact,
+        };
         return new RemotePeer(_system, header, address);
     }
 
@@ -145,7 +146,7 @@ internal sealed partial class RemotePeers : IPeers
 
     private void Forget(RemotePeer former)
     {
-        // Akka would close the connection before it has sent all messages, so the last ones get some time.
+        // Delay the close, because Akka would discard any messages that are still queued.
         _system.Scheduler.Advanced.ScheduleOnce(s_closeDelay, () => CloseUnused(former.Address));
         if (!former.IsConnected) return;
         former.IsConnected = false;
@@ -159,7 +160,7 @@ internal sealed partial class RemotePeers : IPeers
             if (_isStopped || _peers.Values.Any(peer => peer.Address.Equals(address))) return;
         }
 
-        // Without the uid of a process, this only closes the connections. The member can reconnect.
+        // Without a uid, Quarantine only closes the connections. The member can still reconnect.
         ((IRemoteActorRefProvider)_system.Provider).Quarantine(address, null);
     }
 
@@ -167,7 +168,8 @@ internal sealed partial class RemotePeers : IPeers
     {
         if (!_throttle.Allows($"size {peer.Id}")) return;
         _logger.LogWarning(
-            "A {Kind} to member {Peer} was not sent, because it is larger than limits.frame-size ({Limit} bytes). Raise the limit on all members, or ask for less data.",
+            "A {Kind} to member {Peer} was not sent, because it is larger than limits.frame-size ({Limit} bytes). "
+            + "Raise the limit on all members, or ask for less data.",
             message is Consensus(var raft) ? raft.GetType().Name : message.GetType().Name, peer.Name, _options.FrameSizeBytes);
     }
 }

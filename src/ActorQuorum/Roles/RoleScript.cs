@@ -1,6 +1,6 @@
 namespace ActorQuorum.Roles;
 
-/// <summary>A program that runs when the node becomes the leader, or stops being it.</summary>
+/// <summary>A program that runs when the node gains or loses leadership.</summary>
 /// <param name="Name">The name in messages: <c>on-leader</c> or <c>on-follower</c>.</param>
 /// <param name="Path">The absolute path of the file.</param>
 internal sealed record RoleScript(string Name, string Path)

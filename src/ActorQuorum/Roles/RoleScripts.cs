@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Roles;
 
 /// <summary>
-/// Runs one script when the node becomes the leader, and another when it stops being the leader. Scripts run one at a time. While one runs,
-/// only the latest change is kept, so the last script always fits the current role. Reporting a change never blocks.
+/// Runs on-leader when the node gains leadership, and on-follower when it loses leadership or first follows a leader.
+/// Scripts run one at a time. While a script is running, only the latest change is kept, so the last script to run always matches
+/// the current role. Reporting a change never blocks.
 /// </summary>
 internal sealed class RoleScripts
 {
@@ -22,16 +23,10 @@ internal sealed class RoleScripts
     private bool _isWorking;
     private bool _isStopped;
 
-    /// <summary>Creates the runner. It starts no script yet.</summary>
-    /// <param name="node">The node's name.</param>
-    /// <param name="onLeader">Runs when the node becomes the leader; null for none.</param>
-    /// <param name="onFollower">Runs when the node stops being the leader, and when it first follows one; null for none.</param>
-    /// <param name="run">Runs a script to its end.</param>
-    /// <param name="logger">The logger for messages about scripts.</param>
     public RoleScripts(string node, RoleScript? onLeader, RoleScript? onFollower, Func<RoleScript, ScriptRole, Task> run, ILogger logger) =>
         (_node, _onLeader, _onFollower, _run, _logger) = (node, onLeader, onFollower, run, logger);
 
-    /// <summary>A task that completes when no script runs or waits.</summary>
+    /// <summary>Completes when no script is running or queued.</summary>
     public Task Idle
     {
         get
@@ -40,7 +35,7 @@ internal sealed class RoleScripts
         }
     }
 
-    /// <summary>Checks before the start of a node that its scripts can be run.</summary>
+    /// <summary>Checks that the scripts can be run, before the node starts.</summary>
     /// <exception cref="UnusableScriptException">A script is missing or not executable.</exception>
     public static void Check(Configuration.RoleOptions options)
     {
@@ -53,10 +48,11 @@ internal sealed class RoleScripts
     public static RoleScripts Of(Configuration.RoleOptions options, string node, string cluster, TimeProvider time, ILogger logger)
     {
         var run = new ScriptRun(node, cluster, options.Timeout, time, logger);
-        return new(node, RoleScript.Of("on-leader", options.OnLeader), RoleScript.Of("on-follower", options.OnFollower), run.RunAsync, logger);
+        return new(
+            node, RoleScript.Of("on-leader", options.OnLeader), RoleScript.Of("on-follower", options.OnFollower),
+            run.RunAsync, logger);
     }
 
-    /// <summary>Reports the node's current role.</summary>
     public void Hear(ScriptRole role)
     {
         lock (_gate)
@@ -66,8 +62,8 @@ internal sealed class RoleScripts
     }
 
     /// <summary>
-    /// Reports that the node has stopped. If the leader's script was the last to run, the follower's script runs once more to undo its
-    /// work. The task completes when no script runs any more. The scripts' timeout limits this.
+    /// Reports that the node has stopped. If on-leader ran last, on-follower runs to undo its work. The task completes when all
+    /// scripts have exited or timed out.
     /// </summary>
     public Task StopAsync()
     {
@@ -111,7 +107,9 @@ internal sealed class RoleScripts
             next = _isWorking ? _ran = _wanted : null;
         }
 
-        if (passedOver > 0) _logger.LogWarning("{Node} changed its role {Count} times more while a script ran. Only the latest role counts", _node, passedOver);
+        if (passedOver > 0)
+            _logger.LogWarning(
+                "{Node} changed its role {Count} more times while a script ran. Only the latest role counts", _node, passedOver);
         return next;
     }
 

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace ActorQuorum.Roles;
 
-/// <summary>Checks at the start whether a script can be run, so that problems are not found only when it is needed.</summary>
+/// <summary>Checks at startup that a script can be run, so that problems surface before a failover depends on it.</summary>
 internal static partial class ScriptCheck
 {
     private const int ExecuteAccess = 1;
@@ -12,9 +12,10 @@ internal static partial class ScriptCheck
     /// <summary>Returns what is wrong with the file and what to do, or null.</summary>
     public static string? ValidateUsable(string path)
     {
-        if (Directory.Exists(path)) return "is a directory: name the file to run.";
+        if (Directory.Exists(path)) return "is a directory: specify the file to run.";
         if (!File.Exists(path))
-            return "does not exist, or this user cannot see it: correct the path (relative paths start at the current directory), or create the file.";
+            return "does not exist, or this user cannot see it: "
+                + "correct the path (relative paths start at the current directory), or create the file.";
         if (OperatingSystem.IsWindows()) return null;
         return Access(path, ExecuteAccess) == 0 ? WhyUnreadable(path) : $"is not executable for this user: chmod +x '{path}'";
     }
@@ -31,7 +32,10 @@ internal static partial class ScriptCheck
         if (end < 0) end = head.Length;
         if (head[end - 1] == '\r') return $"has Windows line endings, so its interpreter is not found: sed -i 's/\\r$//' '{path}'";
         var interpreter = Encoding.UTF8.GetString(head, 2, end - 2).Trim().Split(' ', '\t')[0];
-        return end == HeadBytes || File.Exists(interpreter) ? null : $"names the interpreter '{interpreter}' in its first line, but this file does not exist: install it, or correct the line.";
+        return end == HeadBytes || File.Exists(interpreter)
+            ? null
+            : $"specifies the interpreter '{interpreter}' in its first line, but this file does not exist: "
+                + "install it, or correct the line.";
     }
 
     /// <summary>Returns the first bytes of the file, or null if it can be run but not read.</summary>

@@ -3,18 +3,17 @@ using System.Text;
 namespace ActorQuorum.Roles;
 
 /// <summary>
-/// Writes the output of a script to the log. Long lines are cut. If a script prints too many lines per second, the rest is only counted, so
-/// it can fill neither the memory nor the log.
+/// Writes a script's output to the log. Long lines are truncated, and lines over the rate limit are counted and dropped, so a
+/// script cannot exhaust memory or flood the log.
 /// </summary>
 internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
 {
-    /// <summary>The largest number of bytes shown per line.</summary>
+    /// <summary>The maximum number of bytes logged per line.</summary>
     public const int LineBytes = 1000;
 
-    /// <summary>The largest number of lines written at once.</summary>
+    /// <summary>The number of lines that can be logged before the rate limit applies.</summary>
     public const int BurstLines = 100;
 
-    /// <summary>The number of further lines allowed per second.</summary>
     public const int LinesPerSecond = 20;
 
     private readonly byte[] _line = new byte[LineBytes];

@@ -4,25 +4,23 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Roles;
 
-/// <summary>Runs one script without a shell. Limits its time, and logs its output.</summary>
+/// <summary>Runs a script without a shell, enforces its timeout and logs its output.</summary>
 internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, TimeProvider time, ILogger logger)
 {
     private const int BufferBytes = 16 << 10;
 
-    // The Unix number: ETXTBSY.
+    // ETXTBSY on Unix.
     private const int FileBusy = 26;
     private const int StartAttempts = 20;
 
-    /// <summary>The pause before another attempt to start a script that is being written.</summary>
     private static readonly TimeSpan s_busyPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A process started by the script can keep the output open. Wait for it only this long.</summary>
+    /// <summary>How long to wait for output after the script exits, because a child process can keep the pipes open.</summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Some processes cannot be killed, for example when they wait for broken hardware.</summary>
+    /// <summary>Some processes cannot be killed, for example while they are blocked on faulty hardware.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Runs a script until it ends or its time is over.</summary>
     public async Task RunAsync(RoleScript script, ScriptRole role)
     {
         var began = time.GetTimestamp();
@@ -59,7 +57,7 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
         }
     }
 
-    /// <summary>Starts a process. Unix does not run a file that another process has open for writing, so this waits for a moment.</summary>
+    /// <summary>Retries briefly, because Unix refuses to execute a file that another process has open for writing.</summary>
     private static async Task<Process> StartAsync(ProcessStartInfo info)
     {
         for (var attempt = 1; ; attempt++)
@@ -117,17 +115,21 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
             process.Kill(entireProcessTree: true);
             using var killDeadline = new CancellationTokenSource(KillTimeout);
             await process.WaitForExitAsync(killDeadline.Token).ConfigureAwait(false);
-            logger.LogError("{Node} {Script} did not end within {Timeout}, so it was killed with its child processes", node, script.Name, timeout);
+            logger.LogError(
+                "{Node} {Script} did not exit within {Timeout}, so it was killed with its child processes", node, script.Name, timeout);
         }
         catch (Exception e) when (e is Win32Exception or InvalidOperationException or AggregateException or OperationCanceledException)
         {
-            logger.LogError("{Node} {Script} did not end within {Timeout}, but could not be killed: {Reason}", node, script.Name, timeout, e.Message);
+            logger.LogError(
+                "{Node} {Script} did not exit within {Timeout} and could not be killed: {Reason}",
+                node, script.Name, timeout, e.Message);
         }
     }
 
     private void LogEnd(RoleScript script, int exitCode, TimeSpan took) => logger.Log(
         exitCode == 0 ? LogLevel.Information : LogLevel.Warning,
-        "{Node} {Script} ended with exit code {ExitCode} after {Milliseconds} ms", node, script.Name, exitCode, (long)took.TotalMilliseconds);
+        "{Node} {Script} ended with exit code {ExitCode} after {Milliseconds} ms",
+        node, script.Name, exitCode, (long)took.TotalMilliseconds);
 
     private async Task ReadAsync(Stream stream, string script, LogLevel level, CancellationToken end)
     {

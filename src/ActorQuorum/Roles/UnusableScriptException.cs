@@ -1,4 +1,4 @@
 namespace ActorQuorum.Roles;
 
-/// <summary>Thrown at the start if a role script cannot be run.</summary>
+/// <summary>Thrown at startup if a role script cannot be run.</summary>
 internal sealed class UnusableScriptException(string message) : IOException(message);

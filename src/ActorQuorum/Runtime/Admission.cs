@@ -1,15 +1,12 @@
 namespace ActorQuorum.Runtime;
 
-/// <summary>Limits the number and the size of the requests that callers have open on a node. Further requests are refused at once.</summary>
+/// <summary>Limits the number and total size of a node's pending requests. Additional requests are refused immediately.</summary>
 internal sealed class Admission(int maxRequests, long maxBytes)
 {
     private int _requests;
     private long _bytes;
 
-    /// <summary>Admits a request.</summary>
-    /// <param name="sizeBytes">Its size.</param>
-    /// <param name="why">The reason if it is not admitted.</param>
-    /// <returns>Its place, which must be disposed when the request has ended. Null if there is none.</returns>
+    /// <summary>Returns a permit to dispose when the request completes, or null if a limit has been reached.</summary>
     public Place? TryEnter(int sizeBytes, out string? why)
     {
         var requests = Interlocked.Increment(ref _requests);
@@ -17,7 +14,8 @@ internal sealed class Admission(int maxRequests, long maxBytes)
         why = null;
         if (requests <= maxRequests && bytes <= maxBytes) return new(this, sizeBytes);
         Leave(sizeBytes);
-        why = $"overloaded: {requests - 1} requests ({bytes - sizeBytes} bytes) wait on this node, the limits are {maxRequests} and {maxBytes}; repeat later";
+        why = $"overloaded: {requests - 1} requests ({bytes - sizeBytes} bytes) are pending on this node, "
+            + $"and the limits are {maxRequests} requests and {maxBytes} bytes; retry later";
         return null;
     }
 

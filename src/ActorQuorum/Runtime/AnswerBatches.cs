@@ -3,19 +3,19 @@ using System.Collections.Concurrent;
 namespace ActorQuorum.Runtime;
 
 /// <summary>
-/// Delivers the answers of a node to its server, one after the other on the same thread. The server then sends many answers at once. With
-/// 64 clients on two processors, this makes gets a fifth faster.
+/// Delivers a node's answers to its server back to back on the same thread, so that the server can send many of them together.
+/// With 64 clients on two CPUs, this makes reads about 20% faster.
 /// </summary>
 internal sealed class AnswerBatches : IThreadPoolWorkItem
 {
-    // More answers than this are worth another thread.
+    // The backlog per thread above which another thread is started.
     private const int AnswersPerThread = 64;
 
     private readonly ConcurrentQueue<(LocalRequest Request, LocalAnswer Answer)> _answers = new();
     private int _waiting;
     private int _threads;
 
-    /// <summary>Delivers an answer soon. The caller must not block the thread on which it gets the answer.</summary>
+    /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
     public void Add(LocalRequest request, in LocalAnswer answer)
     {
         _answers.Enqueue((request, answer));
@@ -32,12 +32,13 @@ internal sealed class AnswerBatches : IThreadPoolWorkItem
             next.Request.Deliver(next.Answer);
         }
 
-        // An answer that was added before this line may have relied on this thread.
+        // Check the queue again, because a concurrent Add may have seen this thread as running and not started another.
         if (Interlocked.Decrement(ref _threads) == 0 && !_answers.IsEmpty) TryStart(0);
     }
 
     private void TryStart(int threads)
     {
-        if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads)
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 }

@@ -5,13 +5,13 @@ using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Runtime;
 
-/// <summary>The answer to a caller in this process: a result, a state from which the caller reads it on its own thread, or an error.</summary>
+/// <summary>The answer to an in-process request: a result, a view for the caller to query on its own thread, or an error.</summary>
 internal readonly record struct LocalAnswer(CommandResult? Result, IStateView? View, QuorumException? Error);
 
 /// <summary>A request from a caller in this process. The caller disposes it when it has the answer.</summary>
-/// <param name="memory">Counts a large answer until the caller has it.</param>
+/// <param name="memory">The budget that a large answer is charged to until the request is disposed.</param>
 /// <param name="open">The open requests of the node.</param>
-/// <param name="batches">Delivers the answer together with others. Null if the caller could block the thread on which it gets the answer.</param>
+/// <param name="batches">Delivers the answer as part of a batch. Null if the caller's continuation might block.</param>
 internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, AnswerBatches? batches) : IReplyTo, IDisposable
 {
     private readonly TaskCompletionSource<LocalAnswer> _answer =
@@ -25,7 +25,6 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
 
     public LinkedListNode<LocalRequest>? Place { get; set; }
 
-    /// <summary>Sends a request to the actors. If the caller cancels, they forget it.</summary>
     public void Send(Request request, NodeActors actors, CancellationToken cancellationToken)
     {
         actors.Take(request);
@@ -48,14 +47,13 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
 
     public void Fail(QuorumError error, string message) => Complete(new(null, null, new(error, message)));
 
-    /// <summary>Gives the answer to the caller. Without batches, the caller continues on another thread.</summary>
+    /// <summary>Completes the task. The caller's continuation runs inline only if the request is batched.</summary>
     public void Deliver(in LocalAnswer answer)
     {
         var isTaken = answer.Error is { } error ? _answer.TrySetException(error) : _answer.TrySetResult(answer);
         if (!isTaken) ReturnMemory();
     }
 
-    /// <summary>Ends the request. The size of its answer no longer counts here.</summary>
     public void Dispose()
     {
         _cancellation.Dispose();

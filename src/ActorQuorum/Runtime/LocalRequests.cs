@@ -1,6 +1,6 @@
 namespace ActorQuorum.Runtime;
 
-/// <summary>The open requests of callers in this process. A failed node sends no answers, so it fails them here.</summary>
+/// <summary>Tracks open in-process requests, so that they can be failed when the actors have stopped without answering.</summary>
 internal sealed class LocalRequests
 {
     private readonly Lock _gate = new();
@@ -11,7 +11,6 @@ internal sealed class LocalRequests
         lock (_gate) request.Place = _open.AddLast(request);
     }
 
-    /// <summary>Removes a request, if it is still open.</summary>
     public void Remove(LocalRequest request)
     {
         lock (_gate)
@@ -21,7 +20,6 @@ internal sealed class LocalRequests
         }
     }
 
-    /// <summary>Fails all open requests that have no answer yet.</summary>
     public void Fail(QuorumError error, string message)
     {
         LocalRequest[] open;

@@ -4,24 +4,22 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Runtime;
 
 /// <summary>
-/// The memory that the clients of a node can use: for their requests, for answers that are being computed, and for answers that they have
-/// not read. A part of it is reserved for small amounts, so that slow readers of large answers do not stop other clients.
+/// Limits the memory used for clients: their requests, answers being computed, and answers that they have not read yet. Part of
+/// the budget is reserved for small allocations, so that slow readers of large answers cannot starve other clients.
 /// </summary>
-/// <param name="limitBytes">The limit.</param>
-/// <param name="whole">The budget that this one is a part of, or null.</param>
 internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
 {
-    /// <summary>Answers up to this size are not counted. The number of calls limits them.</summary>
+    /// <summary>Answers up to this size are not counted, because the limit on concurrent calls already bounds them.</summary>
     public const int SmallBytes = 16 << 10;
 
-    /// <summary>The size of a call without its request and its answer.</summary>
+    /// <summary>The overhead of a call, excluding its request and its answer.</summary>
     public const int CallBytes = 8 << 10;
 
     private const int ReservedShare = 4;
     private const int ShareOfProcess = 4;
 
-    // .NET puts arrays from this size into the large object heap. It lets old ones gather there until they need several times as much memory
-    // as those in use.
+    // Arrays of this size or larger go on the large object heap. Dead arrays can pile up there to several times the size of the
+    // live ones before .NET collects them.
     private const int LargeObjectBytes = 85_000;
     private const int ShareOfOldAnswers = 4;
 
@@ -29,7 +27,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
     private long _allocatedBytes;
     private int _collections;
 
-    /// <summary>A budget that never ends, for nodes without clients.</summary>
+    /// <summary>For nodes without clients.</summary>
     public static MemoryBudget Unlimited { get; } = new(long.MaxValue / 2);
 
     public long LimitBytes => limitBytes;
@@ -40,7 +38,6 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
     public static MemoryBudget Of(LimitOptions limits) =>
         new(Math.Min(limits.ClientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
 
-    /// <summary>Takes memory. Returns false if there is not enough.</summary>
     public bool TryTake(long sizeBytes)
     {
         var limit = sizeBytes > SmallBytes ? limitBytes - (limitBytes / ReservedShare) : limitBytes;
@@ -67,12 +64,11 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
         whole?.Return(sizeBytes);
     }
 
-    /// <summary>Takes memory for an answer. Returns false if there is not enough.</summary>
     public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(sizeBytes);
 
     /// <summary>
-    /// Allocates the array of an answer, whose memory was taken. If there may be many old answers, it also starts a garbage collection in the
-    /// background.
+    /// Allocates the array for an answer that is already charged to the budget. Starts a background garbage collection if many
+    /// large answers have been allocated since the last one.
     /// </summary>
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public byte[] AllocateAnswer(int sizeBytes)
@@ -85,7 +81,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
             {
                 Interlocked.Exchange(ref _allocatedBytes, 0);
 
-                // In batch mode, each collection stops the process.
+                // Batch mode has no background collections, so a collection would pause the process.
                 if (GCSettings.LatencyMode != GCLatencyMode.Batch) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
         }
@@ -93,7 +89,6 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
     }
 
-    /// <summary>Returns the memory of an answer.</summary>
     public void ReturnAnswer(long sizeBytes)
     {
         if (sizeBytes > SmallBytes) Return(sizeBytes);

@@ -22,21 +22,21 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     private NodeEnvironment(NodeServices services, ActorSystem system, PeerOptions peers)
     {
         _system = system;
-        _peers = new(system, peers with { AcceptsUnknownPeers = MayNotKnowItsLeader }, services.Loggers.CreateLogger("ActorQuorum.Transport"));
+        _peers = new(
+            system, peers with { AcceptsUnknownPeers = MayNotKnowItsLeader }, services.Loggers.CreateLogger("ActorQuorum.Transport"));
         Actors = new(system, services.Time, Lifetime, StartDisk) { DispatcherOf = NodeDispatchers.Of };
     }
 
-    /// <summary>Ends with the first failure.</summary>
     public NodeLifetime Lifetime { get; } = new();
 
     public ActorEnvironment Actors { get; }
 
-    /// <summary>Sends messages to the other members.</summary>
     public IPeers Peers => _peers;
 
     /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
-    public static async Task<NodeEnvironment> StartAsync(NodeServices services, ClusterIdentity identity, NodeStorage storage, CancellationToken cancellationToken)
+    public static async Task<NodeEnvironment> StartAsync(
+        NodeServices services, ClusterIdentity identity, NodeStorage storage, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var address = HostAndPort.Parse(identity.Self.PeerAddress);
@@ -66,14 +66,14 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         });
     }
 
-    /// <summary>Accepts messages of the other members from now on.</summary>
+    /// <summary>Starts accepting messages from the other members.</summary>
     public void Open(NodeActors actors)
     {
         _actors = actors;
         _peers.Start(actors.Node);
     }
 
-    /// <summary>Sends and accepts no more messages.</summary>
+    /// <summary>Stops sending and accepting messages.</summary>
     public void Disconnect()
     {
         if (_actors is not null) _peers.Stop();
@@ -87,7 +87,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether the node may not know its leader, which can have joined in the meantime. This ends when the node can vote and follows a leader.
+    /// Whether the leader could be a new member that this node has not heard of. True unless the node can vote and has a leader.
     /// </summary>
     private bool MayNotKnowItsLeader() => _actors is { View.Core: { CanVote: false } or { Leader.IsNone: true } };
 

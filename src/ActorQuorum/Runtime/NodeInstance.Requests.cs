@@ -18,7 +18,8 @@ internal sealed partial class NodeInstance
     /// <summary>Sends a request to the actors. The caller must wait for the answer, and then dispose the request.</summary>
     /// <exception cref="QuorumException">The node has stopped.</exception>
     public LocalRequest Ask(
-        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, AnswerBatches? batches, CancellationToken cancellationToken)
+        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, AnswerBatches? batches,
+        CancellationToken cancellationToken)
     {
         var local = new LocalRequest(_services.Memory, _open, batches);
         _open.Add(local);
@@ -35,11 +36,11 @@ internal sealed partial class NodeInstance
         }
     }
 
-    /// <summary>Collects debug information from the actors.</summary>
-    public Task<NodeInspection> InspectAsync(CancellationToken cancellationToken) => AskActorsAsync<NodeInspection>(Actors.Inspect, cancellationToken);
+    public Task<NodeInspection> InspectAsync(CancellationToken cancellationToken) =>
+        AskActorsAsync<NodeInspection>(Actors.Inspect, cancellationToken);
 
-    /// <summary>Asks all members for their states.</summary>
-    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) => AskActorsAsync<ClusterSurvey>(Actors.Survey, cancellationToken);
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        AskActorsAsync<ClusterSurvey>(Actors.Survey, cancellationToken);
 
     private async Task<T> AskActorsAsync<T>(Action<Action<T>> ask, CancellationToken cancellationToken)
     {
@@ -53,7 +54,8 @@ internal sealed partial class NodeInstance
         catch (TimeoutException e)
         {
             throw new QuorumException(
-                QuorumError.TimedOut, $"the node's actors did not answer within {s_inspectionTimeout.TotalSeconds} s: the node is overloaded or stopping", e);
+                QuorumError.TimedOut,
+                $"the node's actors did not answer within {s_inspectionTimeout.TotalSeconds} s: the node is overloaded or stopping", e);
         }
     }
 
@@ -87,7 +89,7 @@ internal sealed partial class NodeInstance
     /// <summary>Hands over leadership, if a follower can catch up in time.</summary>
     /// <param name="timeout">The maximum time to try.</param>
     /// <param name="successor">The next leader. By default, the most up-to-date follower.</param>
-    /// <returns>Whether this node no longer leads.</returns>
+    /// <returns>True if this node is no longer the leader.</returns>
     public async Task<bool> HandOverAsync(TimeSpan timeout, MemberId successor = default)
     {
         var handedOver = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -99,12 +101,13 @@ internal sealed partial class NodeInstance
         Actors.View.RoleChanged += OnRoleChanged;
         try
         {
-            // The core tries only for one election timeout, and only if there is a suitable follower. So ask it repeatedly until the time is up.
+            // Keep asking, because the core gives up after one election timeout, or immediately if no follower is suitable.
             var givenUp = Task.Delay(timeout, _services.Time);
             while (Status.Role == Role.Leader && !givenUp.IsCompleted && !Completion.IsCompleted)
             {
                 Actors.HandOver(successor);
-                await Task.WhenAny(handedOver.Task, Completion, givenUp, Task.Delay(s_handOverPeriod, _services.Time)).ConfigureAwait(false);
+                await Task.WhenAny(handedOver.Task, Completion, givenUp, Task.Delay(s_handOverPeriod, _services.Time))
+                    .ConfigureAwait(false);
             }
 
             return Status.Role != Role.Leader;
@@ -116,7 +119,7 @@ internal sealed partial class NodeInstance
     }
 
     /// <summary>
-    /// Marks this instance as the last one. Later callers are told that the node has stopped, even if another reason was given before.
+    /// Records that no instance will follow this one. Later requests fail as stopped, even if the shutdown began as a restart.
     /// </summary>
     public void MarkAsLast() => _reason = ShutdownReason.Stop;
 
@@ -126,7 +129,7 @@ internal sealed partial class NodeInstance
     }
 
     /// <summary>
-    /// Returns the error for a request that was not started. If the instance is being replaced, the error says that the next one starts soon.
+    /// Returns the error for a request that was not started. During a restart, the error asks the caller to retry.
     /// </summary>
     private QuorumException Refusal(string afterTheLast) =>
         _reason is { Error: not QuorumError.Stopped } reason ? new(reason.Error, reason.Text) : new(QuorumError.Stopped, afterTheLast);

@@ -19,7 +19,8 @@ namespace ActorQuorum.Runtime;
 internal sealed partial class NodeInstance
 {
     private const string ResetAdvice =
-        "it waits until its cluster accepts it again, and does not found a new cluster. If the cluster has changed (recover, restore), add the node there and start it with --join";
+        "it waits until its cluster accepts it again, and does not found a new cluster. "
+        + "If the cluster has changed (recover, restore), add the node there and start it with --join";
 
     private readonly NodeServices _services;
     private readonly NodeEnvironment _environment;
@@ -43,19 +44,18 @@ internal sealed partial class NodeInstance
 
     public NodeActors Actors { get; }
 
-    /// <summary>The watches of its store. They end with it.</summary>
+    /// <summary>The watches on the store. They end when this instance stops.</summary>
     public WatchHub Watches => _store.Watches;
 
-    /// <summary>Completes when the actors handle no more messages; faults if an actor or the disk failed.</summary>
+    /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
     public Task Completion => _environment.Lifetime.Completion;
 
     /// <summary>The users and roles that the node has applied.</summary>
     public AuthState Auth => _auth.At(_services.Tally.AppliedIndex);
 
-    /// <summary>Whether the actors handle no more messages.</summary>
     public bool IsOver => _environment.Lifetime.IsOver;
 
-    /// <summary>The state of the node. A node that is shutting down neither leads nor follows.</summary>
+    /// <summary>The node's status. During shutdown, the node reports itself as a follower without a leader.</summary>
     public NodeStatus Status
     {
         get
@@ -69,7 +69,7 @@ internal sealed partial class NodeInstance
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
     /// <param name="changed">Called when a role or a member's name has changed.</param>
     /// <param name="repair">Called when the node's state is damaged.</param>
-    /// <param name="isNext">Whether it replaces an instance of the same process.</param>
+    /// <param name="isNext">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<NodeInstance> StartAsync(
         NodeServices services, Action changed, Action repair, bool isNext, CancellationToken cancellationToken)
@@ -80,7 +80,8 @@ internal sealed partial class NodeInstance
         {
             QuotaBytes = options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes,
         };
-        var storage = NodeStorage.Open(services.Files, options, configured, () => QuorumNode.NewIncarnation(services.Time), machine, isNext);
+        var storage = NodeStorage.Open(
+            services.Files, options, configured, () => QuorumNode.NewIncarnation(services.Time), machine, isNext);
         var identity = NodeIdentity.In(configured, storage);
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.FindExposure(options.DataDirectory) is { } exposure)
@@ -91,9 +92,10 @@ internal sealed partial class NodeInstance
         try
         {
             environment = await NodeEnvironment.StartAsync(services, identity, storage, cancellationToken).ConfigureAwait(false);
-            var actors = NodeActors.Start(environment.Actors, SetupOf(services, identity, storage, machine, environment.Peers, changed, repair));
+            var setup = SetupOf(services, identity, storage, machine, environment.Peers, changed, repair);
+            var actors = NodeActors.Start(environment.Actors, setup);
 
-            // A leader may be heard before the log names its members.
+            // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             actors.View.MembersChanged += changed;
             environment.Open(actors);
             return new(services, environment, actors, storage, machine, new(machine, storage.Durable));
@@ -107,7 +109,7 @@ internal sealed partial class NodeInstance
         }
     }
 
-    /// <summary>Stops leading, and ends all notifications about the node's role.</summary>
+    /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>
     public void BeginToEnd(ShutdownReason reason)
     {
         _reason = reason;
@@ -115,14 +117,15 @@ internal sealed partial class NodeInstance
         _store.Watches.End();
     }
 
-    /// <summary>Ends in order: refuses new requests, answers those that wait, closes the log and releases the data directory.</summary>
+    /// <summary>Refuses new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
     public Task EndAsync(ShutdownReason reason)
     {
         lock (_endGate) return _ending ??= End(reason);
     }
 
     private static NodeSetup SetupOf(
-        NodeServices services, ClusterIdentity identity, NodeStorage storage, KeyValueStore machine, IPeers peers, Action changed, Action repair)
+        NodeServices services, ClusterIdentity identity, NodeStorage storage, KeyValueStore machine, IPeers peers,
+        Action changed, Action repair)
     {
         var (options, loggers) = (services.Options, services.Loggers);
         var gauge = new DiskGauge(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time);
@@ -164,7 +167,7 @@ internal sealed partial class NodeInstance
         BeginToEnd(reason);
         Actors.StopClock();
 
-        // Callers of a failed node learn about it now, because the rest may wait for a disk that hangs.
+        // If the node has failed, fail its requests now, because the remaining steps may block on a hung disk.
         if (IsOver) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         else await RunToEndAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
         _environment.Disconnect();

@@ -2,16 +2,16 @@ using ActorQuorum.Files;
 
 namespace ActorQuorum.Snapshots;
 
-/// <summary>Returns the state of a state machine as a stream of bytes. The checksums of all returned bytes were verified.</summary>
+/// <summary>Supplies the state of a state machine as a stream of bytes. Checksums are verified before any bytes are returned.</summary>
 internal interface ISnapshotSource
 {
-    /// <summary>An upper limit for the remaining bytes. A larger size in the stream is rejected before memory is allocated.</summary>
+    /// <summary>An upper bound on the remaining bytes, used to reject a corrupt length before memory is allocated for it.</summary>
     long MaxRemainingBytes { get; }
 
     /// <summary>Fills <paramref name="into"/> with the next bytes.</summary>
-    /// <exception cref="SnapshotDamagedException">There are fewer bytes, or they are damaged.</exception>
+    /// <exception cref="SnapshotDamagedException">The snapshot is truncated or damaged.</exception>
     void Read(Span<byte> into);
 
-    /// <summary>Creates an exception for data with a valid checksum but an impossible content.</summary>
+    /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>
     SnapshotDamagedException Damaged(string what);
 }

@@ -8,8 +8,8 @@ namespace ActorQuorum.Snapshots;
 internal sealed record SnapshotFile(string Path, SnapshotHead Head, long SizeBytes);
 
 /// <summary>
-/// The snapshots of a data directory (docs/storage.md, "A snapshot"). A file with a snapshot's name is always complete and durable. The
-/// newest one is used. Older ones are deleted when nobody reads them.
+/// Manages the snapshots in a data directory (docs/storage.md, "A snapshot"). A file gets its final name only when it is complete and
+/// durable. Only the newest snapshot is used, and older snapshots are deleted once they have no readers.
 /// </summary>
 internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId)
 {
@@ -20,10 +20,9 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     private readonly Dictionary<string, int> _readers = [];
     private volatile SnapshotFile? _newest;
 
-    /// <summary>The newest snapshot, or null.</summary>
     public SnapshotFile? Newest => _newest;
 
-    /// <summary>The damage of the newest snapshot that <see cref="Restore"/> skipped, or null.</summary>
+    /// <summary>The error of the newest snapshot that <see cref="Restore"/> skipped as damaged, or null.</summary>
     public SnapshotDamagedException? PassedOver { get; private set; }
 
     public IFileSystem Files { get; } = files;
@@ -32,7 +31,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public ulong ClusterId { get; } = clusterId;
 
-    /// <summary>Returns the path of the snapshot that ends with an index. Names sort like the indexes.</summary>
+    /// <summary>Returns the path of the snapshot with this last index. The index is zero-padded, so that names sort in order.</summary>
     public string PathOf(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
 
     /// <summary>
@@ -44,7 +43,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public SnapshotFile? Restore(IStateMachine machine, ICollection<string> notes)
     {
         Files.CreateDirectory(Directory);
-        // The previous process may have died between a rename and the flush of the directory.
+        // The previous process may have crashed between renaming a file and flushing the directory.
         Files.FlushDirectory(Directory);
         foreach (string path in NewestFirst(notes))
         {
@@ -63,7 +62,6 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return _newest;
     }
 
-    /// <summary>Returns the temporary path of a snapshot that is being written.</summary>
     public string AsideOf(long index) => PathOf(index) + SegmentFile.AsideSuffix;
 
     public SnapshotWriter Begin(SnapshotHead head)
@@ -72,7 +70,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return new SnapshotWriter(Files.Open(AsideOf(head.Metadata.Index), create: true), head);
     }
 
-    /// <summary>Deletes the newest snapshot too, when nobody reads it any more. A node without a disk does not need it.</summary>
+    /// <summary>Deletes the newest snapshot unless it is being read. An in-memory node needs a snapshot only while sending it.</summary>
     public void DeleteNewest()
     {
         lock (_gate)
@@ -84,7 +82,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         }
     }
 
-    /// <summary>Returns the path of an incomplete snapshot from a leader.</summary>
+    /// <summary>Returns the path of a snapshot that is being received from the leader.</summary>
     public string PartOf(ulong transfer) =>
         Path.Combine(Directory, transfer.ToString("x16", CultureInfo.InvariantCulture) + PartSuffix);
 
@@ -98,8 +96,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Durably renames a complete and flushed snapshot to its final name. It becomes the newest one, unless a newer one was placed
-    /// in the meantime. Then it is not needed.
+    /// Durably renames a complete, flushed snapshot to its final name. If an equally new or newer snapshot already exists, deletes the
+    /// file instead. Returns the newest snapshot.
     /// </summary>
     public SnapshotFile Place(SnapshotHead head, string aside, long sizeBytes)
     {
@@ -116,8 +114,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Stops sending a snapshot that arrived damaged at another node. The file stays until a new snapshot replaces it, because the next
-    /// start may need it.
+    /// Stops offering a snapshot that a follower reported as damaged. The file is kept until a new snapshot replaces it, because a
+    /// restart may still need it.
     /// </summary>
     public void Discard(SnapshotFile snapshot) => Interlocked.CompareExchange(ref _newest, null, snapshot);
 
@@ -142,7 +140,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Opens a snapshot for reading. It is not deleted before <see cref="Release"/> is called, once for each call of this method.
+    /// Opens a snapshot for reading, and protects it from deletion until the matching call to <see cref="Release"/>.
     /// </summary>
     public IFile Open(SnapshotFile snapshot)
     {
@@ -202,7 +200,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         if (reader.Head.ClusterId != ClusterId)
         {
             throw new DataDirectoryException(
-                $"{path} is a snapshot of cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {ClusterId:x16}. Move the file away. Nothing was changed.");
+                $"{path} is a snapshot of cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {ClusterId:x16}. "
+                + "Move the file away. Nothing was changed.");
         }
 
         if (PathOf(reader.Head.Metadata.Index) != path)

@@ -6,16 +6,16 @@ internal static class SnapshotFormat
     /// <summary>The size of a block's length and CRC.</summary>
     public const int BlockHeadBytes = 8;
 
-    /// <summary>The largest block. A reader keeps one block in memory to check it.</summary>
+    /// <summary>The block size is limited because a reader holds a whole block in memory to verify it.</summary>
     public const int LargestBlockBytes = 1 << 20;
 
     public const int BlockBytes = 256 << 10;
 
-    /// <summary>The size of the end: a zero, a CRC and the length of the whole file.</summary>
+    /// <summary>The size of the trailer: a zero block length, a CRC and the length of the whole file.</summary>
     public const int EndBytes = 16;
 
     /// <summary>
-    /// Zeros fill the file up to a multiple of this size before the hash. etcd's clients use this to detect that there is a hash.
+    /// The file is zero-padded to a multiple of this size before the hash is appended. etcd clients rely on that to detect the hash.
     /// </summary>
     public const int Alignment = 512;
 

@@ -4,11 +4,11 @@ using ActorQuorum.Files;
 
 namespace ActorQuorum.Snapshots;
 
-/// <summary>The head of a snapshot file (docs/storage.md, "A snapshot").</summary>
+/// <summary>The header of a snapshot file (docs/storage.md, "A snapshot").</summary>
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="Group">The Raft group.</param>
 /// <param name="Metadata">The last entry in the snapshot, and the membership at that entry.</param>
-/// <param name="Created">The time when the snapshot was begun, for people only.</param>
+/// <param name="Created">When the snapshot was started. This value is informational only.</param>
 internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata Metadata, DateTimeOffset Created)
 {
     public const uint FormatVersion = 1;
@@ -16,7 +16,7 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
     /// <summary>The size of the fields before the metadata.</summary>
     public const int FixedBytes = 40;
 
-    /// <summary>The largest head. It has room for thousands of members.</summary>
+    /// <summary>The maximum header size, which leaves room for thousands of members.</summary>
     public const int LargestBytes = 1 << 20;
 
     private const int CrcBytes = sizeof(uint);
@@ -28,13 +28,13 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
 
     public static ReadOnlySpan<byte> Magic => "AQSNAP\r\n"u8;
 
-    /// <summary>Encodes the head. The last four bytes are the CRC, which the CRC of the first block continues.</summary>
+    /// <summary>Encodes the header. The last four bytes are its CRC, which seeds the CRC of the first block.</summary>
     public byte[] ToBytes()
     {
         byte[] metadata = Metadata.Encode();
         byte[] bytes = new byte[FixedBytes + metadata.Length + CrcBytes];
         if (bytes.Length > LargestBytes)
-            throw new InvalidOperationException($"A snapshot's head has {bytes.Length} bytes, but the limit is {LargestBytes}.");
+            throw new InvalidOperationException($"A snapshot's header has {bytes.Length} bytes, but the limit is {LargestBytes}.");
         Span<byte> into = bytes;
         Magic.CopyTo(into);
         BinaryPrimitives.WriteUInt32LittleEndian(into[8..], FormatVersion);
@@ -48,8 +48,8 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
         return bytes;
     }
 
-    /// <summary>Reads the head of a snapshot. Also returns its bytes, which are needed to compute the hash.</summary>
-    /// <exception cref="SnapshotDamagedException">The file is not a snapshot, or its head is damaged.</exception>
+    /// <summary>Reads the header. Also returns its raw bytes, which are needed to compute the file's hash.</summary>
+    /// <exception cref="SnapshotDamagedException">The file is not a snapshot, or its header is damaged.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the snapshot.</exception>
     public static SnapshotHead Read(IFile file, string path, out byte[] bytes)
     {
@@ -58,17 +58,19 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
             throw new SnapshotDamagedException(path, 0, "it is not a snapshot");
         int size = BinaryPrimitives.ReadInt32LittleEndian(start[12..]);
         if (size < FixedBytes + CrcBytes || size > LargestBytes || size > file.Length)
-            throw new SnapshotDamagedException(path, 12, $"its head has a length of {size} bytes, but the file has only {file.Length} bytes");
+            throw new SnapshotDamagedException(
+                path, 12, $"its header has a length of {size} bytes, but the file has only {file.Length} bytes");
         bytes = new byte[size];
         ReadOnlySpan<byte> read = bytes;
         if (file.Read(0, bytes) < size || Crc32C.Append(0, read[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(read[^CrcBytes..]))
-            throw new SnapshotDamagedException(path, 0, "the checksum of its head does not match");
+            throw new SnapshotDamagedException(path, 0, "the checksum of its header does not match");
 
         // All versions keep magic, version, length and checksum at the same offsets, so damage is not mistaken for a newer format.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(read[8..]);
         if (version != FormatVersion)
-            throw new NewerFormatException(path, 8, $"the snapshot has format {version}, but this release only reads format {FormatVersion}");
-        return Parse(read) ?? throw new SnapshotDamagedException(path, 16, "the head is invalid, although its checksum matches");
+            throw new NewerFormatException(
+                path, 8, $"the snapshot has format {version}, but this release only reads format {FormatVersion}");
+        return Parse(read) ?? throw new SnapshotDamagedException(path, 16, "the header is invalid, although its checksum matches");
     }
 
     private static SnapshotHead? Parse(ReadOnlySpan<byte> read)
@@ -77,7 +79,8 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
         int group = BinaryPrimitives.ReadInt32LittleEndian(read[32..]);
         if (BinaryPrimitives.ReadInt32LittleEndian(read[36..]) != read.Length - FixedBytes - CrcBytes
             || created is < 0 or > LatestMilliseconds || group < 0
-            || !SnapshotMetadata.TryDecode(read[FixedBytes..^CrcBytes], out SnapshotMetadata metadata) || metadata is not { Index: > 0, Term: > 0 })
+            || !SnapshotMetadata.TryDecode(read[FixedBytes..^CrcBytes], out SnapshotMetadata metadata)
+            || metadata is not { Index: > 0, Term: > 0 })
         {
             return null;
         }

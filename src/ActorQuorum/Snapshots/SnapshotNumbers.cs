@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Snapshots;
 
-/// <summary>Reads and writes numbers in a snapshot with seven bits per byte, the lowest first.</summary>
+/// <summary>Reads and writes the numbers in a snapshot as varints: seven bits per byte, least significant first.</summary>
 internal static class SnapshotNumbers
 {
     private const int MaxBytes = 9;
@@ -37,7 +37,7 @@ internal static class SnapshotNumbers
         throw source.Damaged($"a number has more than {MaxBytes} bytes");
     }
 
-    /// <summary>Writes an id that can have any value. Zero, which is frequent, takes one byte.</summary>
+    /// <summary>Writes an arbitrary 64-bit id. Zero, the most common value, takes a single byte.</summary>
     public static void WriteId(this ISnapshotSink sink, long id)
     {
         Span<byte> bytes = stackalloc byte[1 + sizeof(long)];
@@ -55,7 +55,7 @@ internal static class SnapshotNumbers
         return BinaryPrimitives.ReadInt64LittleEndian(bytes);
     }
 
-    /// <summary>Reads bytes into a new array. The length comes from the stream, so it is checked first.</summary>
+    /// <summary>Reads bytes into a new array. The length comes from the file, so it is validated before allocating.</summary>
     public static byte[] ReadBytes(this ISnapshotSource source, long length, string what)
     {
         if (length > source.MaxRemainingBytes || length > Array.MaxLength)

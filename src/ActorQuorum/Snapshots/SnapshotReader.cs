@@ -5,8 +5,8 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Snapshots;
 
 /// <summary>
-/// Reads a snapshot block by block. It returns the bytes of a block only after it checked the checksum. The snapshot as a whole is valid
-/// only after <see cref="Finish"/>. Use it from one thread at a time.
+/// Reads a snapshot block by block, verifying each block's checksum before returning its bytes. The snapshot as a whole is known to be
+/// valid only after <see cref="Finish"/>. This class is not thread-safe.
 /// </summary>
 internal sealed class SnapshotReader : ISnapshotSource, IDisposable
 {
@@ -20,10 +20,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     private uint _crc;
     private bool _isAtEnd;
 
-    /// <summary>Opens a snapshot and checks its head.</summary>
-    /// <param name="file">The file. The reader closes it.</param>
-    /// <param name="path">The path of the file, for errors.</param>
-    /// <param name="withHash">Whether to check the hash too. The checksums of the blocks are always checked.</param>
+    /// <summary>Takes ownership of the file and verifies its header. Block checksums are verified even if the hash is not.</summary>
     public SnapshotReader(IFile file, string path, bool withHash)
     {
         (_file, _path) = (file, path);
@@ -53,7 +50,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
 
     public SnapshotDamagedException Damaged(string what) => new(_path, _at, what);
 
-    /// <summary>Skips the rest of the state, but still checks it.</summary>
+    /// <summary>Skips the rest of the state, but still verifies its checksums.</summary>
     public void Skip()
     {
         while (NextBlock())
@@ -81,7 +78,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         _hash?.Dispose();
     }
 
-    /// <summary>Reads and checks the next block. Returns false at the end, which is checked too.</summary>
+    /// <summary>Reads and verifies the next block. After the last block, verifies the trailer and returns false.</summary>
     private bool NextBlock()
     {
         if (_isAtEnd)
@@ -125,7 +122,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         return false;
     }
 
-    /// <summary>Reads the head. Closes the file if it is not a snapshot, because the caller then has no reader to dispose.</summary>
+    /// <summary>Closes the file on failure, because the constructor then throws and the caller has no reader to dispose.</summary>
     private static SnapshotHead ReadHead(IFile file, string path, out byte[] bytes)
     {
         try

@@ -5,7 +5,7 @@ using ActorQuorum.Files;
 
 namespace ActorQuorum.Snapshots;
 
-/// <summary>Writes a snapshot to a new file: head, blocks with checksums, end, hash. Use it from one thread at a time.</summary>
+/// <summary>Writes a snapshot file: the header, checksummed blocks, the trailer and the hash. This class is not thread-safe.</summary>
 internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
 {
     private readonly IFile _file;
@@ -16,7 +16,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     private uint _crc;
     private long _syncedBytes;
 
-    /// <summary>Starts a snapshot in an empty file. The writer closes the file.</summary>
+    /// <summary>Starts a snapshot in an empty file, and takes ownership of the file.</summary>
     public SnapshotWriter(IFile file, SnapshotHead head, int blockBytes = SnapshotFormat.BlockBytes)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(blockBytes, SnapshotFormat.LargestBlockBytes);
@@ -34,7 +34,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
 
     public long FileBytes => _file.Length;
 
-    /// <summary>The SHA-256 hash of a complete snapshot.</summary>
+    /// <summary>The SHA-256 hash of the file, available after <see cref="Complete"/>.</summary>
     public byte[] Hash { get; private set; } = [];
 
     public void Write(ReadOnlySpan<byte> bytes)
@@ -63,7 +63,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
         _syncedBytes = _file.Length;
     }
 
-    /// <summary>Writes the remaining bytes, the end and the hash. They are not durable yet.</summary>
+    /// <summary>Writes the last block, the trailer and the hash. Call <see cref="Flush"/> to make them durable.</summary>
     public void Complete()
     {
         if (_filled > 0)
@@ -98,7 +98,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     }
 
     /// <summary>
-    /// Computes the CRC of a block. It continues the CRC of all earlier bytes, so missing, repeated or exchanged blocks are detected.
+    /// Computes the CRC of a block, seeded with the previous block's CRC, so that missing, repeated or reordered blocks are detected.
     /// </summary>
     private uint CrcOf(ReadOnlySpan<byte> block) =>
         Crc32C.Append(Crc32C.Append(_crc, block[..sizeof(int)]), block[SnapshotFormat.BlockHeadBytes..]);

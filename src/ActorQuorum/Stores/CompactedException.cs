@@ -1,6 +1,7 @@
 namespace ActorQuorum.Stores;
 
-/// <summary>The changes to read were compacted. Read the keys again, and watch from the revision after that read.</summary>
+/// <summary>Thrown when a watch needs changes that have been compacted.</summary>
+/// <remarks>To recover, read the keys again and start a new watch at that read's revision + 1.</remarks>
 /// <param name="message">Which changes are missing.</param>
 /// <param name="compactedRevision">The oldest revision that can be read.</param>
 public sealed class CompactedException(string message, long compactedRevision) : Exception(message)

@@ -3,7 +3,7 @@ using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>Sends the requests of a store and its leases, either to a node in this process or over the network to a cluster.</summary>
+/// <summary>Sends key-value and lease requests, either to a node in this process or over the network to a cluster.</summary>
 internal interface IStoreGateway
 {
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
@@ -12,13 +12,14 @@ internal interface IStoreGateway
     /// <inheritdoc cref="IQuorumNode.QueryAsync"/>
     Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
 
-    /// <summary>Watches keys from a revision on. 0 means only changes after this call.</summary>
+    /// <summary>Watches keys starting at a revision. Revision 0 selects only changes made after this call.</summary>
     IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken);
 }
 
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => node.ProposeAsync(command, cancellationToken);
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        node.ProposeAsync(command, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         node.QueryAsync(query, consistency, cancellationToken);

@@ -7,14 +7,14 @@ namespace ActorQuorum.Stores;
 
 /// <summary>The key-value store of a cluster.</summary>
 /// <remarks>
-/// etcd clients see the same keys. You can use the store of any node, because followers forward writes to the leader. A method that fails throws a
-/// <see cref="QuorumException"/>.
+/// etcd clients see the same keys. You can use the store of any node, because followers forward writes to the leader.
+/// A method that fails throws a <see cref="QuorumException"/>.
 /// </remarks>
 public sealed class QuorumStore
 {
     private readonly IStoreGateway _gateway;
 
-    /// <summary>Creates the store of a node in this process.</summary>
+    /// <summary>Initializes a new instance that uses a node in this process.</summary>
     /// <param name="node">The node.</param>
     public QuorumStore(IQuorumNode node)
         : this(new NodeGateway(node))
@@ -30,10 +30,10 @@ public sealed class QuorumStore
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="consistency">How fresh the answer must be.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The key's entry, or null if the key does not exist.</returns>
-    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> says why.</exception>
+    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
@@ -44,12 +44,15 @@ public sealed class QuorumStore
     /// <summary>Reads the first keys of a range, in ascending order.</summary>
     /// <param name="range">The range of keys.</param>
     /// <param name="limit">The maximum number of keys to return.</param>
-    /// <param name="consistency">How fresh the answer must be.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The keys with their values, and the number of keys in the whole range.</returns>
-    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> says why.</exception>
+    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
     public async Task<StorePage> RangeAsync(
-        StoreRange range, int limit = 1000, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
+        StoreRange range,
+        int limit = 1000,
+        Consistency consistency = Consistency.Linearizable,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
@@ -60,17 +63,18 @@ public sealed class QuorumStore
 
     /// <summary>Writes a key.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="value">Its value.</param>
+    /// <param name="value">The value.</param>
     /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
     /// <returns>The revision of the write.</returns>
     /// <exception cref="QuorumException">
-    /// The write was not acknowledged. <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
-    public Task<long> PutAsync(Bytes key, Bytes value, CancellationToken cancellationToken = default) => PutAsync(key, value, lease: 0, cancellationToken);
+    public Task<long> PutAsync(Bytes key, Bytes value, CancellationToken cancellationToken = default) =>
+        PutAsync(key, value, lease: 0, cancellationToken);
 
-    /// <summary>Writes a key that is deleted when a lease ends.</summary>
+    /// <summary>Writes a key that is deleted when the specified lease expires or is revoked.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="value">Its value.</param>
+    /// <param name="value">The value.</param>
     /// <param name="lease">The id of the lease, or 0 for none. It replaces the key's previous lease.</param>
     /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
     /// <returns>The revision of the write.</returns>
@@ -86,7 +90,7 @@ public sealed class QuorumStore
     /// <param name="cancellationToken">Cancels only the wait. The delete may still take effect.</param>
     /// <returns>Whether the key existed.</returns>
     /// <exception cref="QuorumException">
-    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
     public async Task<bool> DeleteAsync(Bytes key, CancellationToken cancellationToken = default) =>
         await DeleteAsync(StoreRange.Of(key), cancellationToken).ConfigureAwait(false) > 0;
@@ -96,7 +100,7 @@ public sealed class QuorumStore
     /// <param name="cancellationToken">Cancels only the wait. The delete may still take effect.</param>
     /// <returns>The number of deleted keys.</returns>
     /// <exception cref="QuorumException">
-    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
     public async Task<long> DeleteAsync(StoreRange range, CancellationToken cancellationToken = default)
     {
@@ -111,9 +115,11 @@ public sealed class QuorumStore
     /// <param name="modRevision">The <see cref="StoreEntry.ModRevision"/> that was read, or 0 if the key did not exist.</param>
     /// <param name="value">The new value.</param>
     /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
-    /// <returns>Whether the key was written, and the store's revision. After a write, this is the key's new <see cref="StoreEntry.ModRevision"/>.</returns>
+    /// <returns>
+    /// Whether the key was written, and the store's revision. On success, that is the key's new <see cref="StoreEntry.ModRevision"/>.
+    /// </returns>
     /// <exception cref="QuorumException">
-    /// The write was not acknowledged. <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
     public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default) =>
         CommitAsync(new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value), cancellationToken);
@@ -123,7 +129,7 @@ public sealed class QuorumStore
     /// <param name="cancellationToken">Cancels only the wait. The writes may still take effect.</param>
     /// <returns>Whether the writes were committed, and the store's revision.</returns>
     /// <exception cref="QuorumException">
-    /// The transaction was not acknowledged. <see cref="QuorumException.Error"/> says whether it may have taken effect.
+    /// The transaction was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
     public async Task<StoreOutcome> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
@@ -132,30 +138,27 @@ public sealed class QuorumStore
         return new(response.Succeeded, revision);
     }
 
-    /// <summary>Commits an etcd transaction.</summary>
-    /// <returns>The answer, and the store's revision after it.</returns>
     internal async Task<(TxnResponse Response, long Revision)> CommitAsync(TxnRequest request, CancellationToken cancellationToken)
     {
         var result = await Write(CommandKind.Txn, request, cancellationToken).ConfigureAwait(false);
         return (TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
     }
 
-    /// <summary>Reads the latest state of keys.</summary>
-    /// <returns>The answer and its revision.</returns>
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         Read(request, Consistency.Linearizable, cancellationToken);
 
-    /// <summary>Watches a range, and returns each change once, in the order of the revisions.</summary>
+    /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
     /// <remarks>
-    /// All changes of one revision are returned together. The watch continues when the leader changes. A node returns a change after applying it, so a node
-    /// that has lost its connection to the cluster returns it late. A slow reader uses no extra memory, but fails if the next changes are compacted.
+    /// All changes of one revision are returned together. The watch survives leader changes. A node reports a change only after
+    /// applying it, so changes are delayed while the node is disconnected from the cluster. A slow reader uses no extra memory, but its
+    /// watch fails if unread changes are compacted.
     /// </remarks>
     /// <param name="range">The range of keys.</param>
     /// <param name="fromRevision">
     /// The first revision to return. It can be in the future, or in the past if it was not compacted. 0 means all changes after this call.
-    /// To miss nothing after a read, use the read's revision + 1. To continue after an error, use the last returned revision + 1.
+    /// To continue from a read without a gap, pass the read's revision + 1. To resume after an error, pass the last revision + 1.
     /// </param>
-    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
     /// <returns>The changes. The sequence never ends, except with an exception.</returns>
     /// <exception cref="CompactedException">The next changes were compacted before they were read.</exception>
     /// <exception cref="QuorumException">The node has stopped (<see cref="QuorumError.Stopped"/>). Continue on another node.</exception>
@@ -174,15 +177,16 @@ public sealed class QuorumStore
 
     private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
 
-    /// <summary>Returns the result if it is successful.</summary>
     /// <exception cref="QuorumException">The store refused the request.</exception>
-    internal static CommandResult Checked(CommandResult result) =>
-        result.IsSuccess ? result : throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason");
+    internal static CommandResult Checked(CommandResult result) => result.IsSuccess
+        ? result
+        : throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason");
 
     private async Task<(RangeResponse Response, long Revision)> Read(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
-        var result = await _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken).ConfigureAwait(false);
+        var query = Command.Encode(CommandKind.Range, request, Caller);
+        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).ConfigureAwait(false);
         return (RangeResponse.Parser.ParseFrom(Checked(result).Payload.Span), result.Revision);
     }
 

@@ -5,10 +5,10 @@ namespace ActorQuorum.Stores;
 /// <param name="Value">The value.</param>
 /// <param name="CreateRevision">The revision at which the key was created.</param>
 /// <param name="ModRevision">The revision of the latest put. <see cref="QuorumStore.CompareAndSetAsync"/> compares it.</param>
-/// <param name="Version">The number of puts since the key was created, from 1.</param>
+/// <param name="Version">The number of puts since the key was created, starting at 1.</param>
 public sealed record StoreEntry(Bytes Key, Bytes Value, long CreateRevision, long ModRevision, long Version)
 {
-    /// <summary>The id of the lease that deletes the key when it ends, or 0.</summary>
+    /// <summary>The id of the lease that the key is attached to, or 0 for none.</summary>
     public long Lease { get; init; }
 }
 

@@ -6,7 +6,7 @@ namespace ActorQuorum.Stores;
 /// <summary>Converts between the types of the store's API and etcd's messages.</summary>
 internal static class StoreMessages
 {
-    /// <summary>Wraps the bytes without copying them, because the request is encoded at once.</summary>
+    /// <summary>Wraps the bytes without copying them. They must not change until the request has been encoded.</summary>
     public static ByteString ToByteString(this Bytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
 
     public static StoreEntry ToEntry(this KeyValue found) =>

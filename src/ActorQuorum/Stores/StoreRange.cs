@@ -20,18 +20,18 @@ public sealed record StoreRange
     /// <returns>The range.</returns>
     public static StoreRange Of(Bytes key) => new(Checked(key).Memory, default);
 
-    /// <summary>Returns the range from a key to the last one.</summary>
+    /// <summary>Returns a range that starts at a key and has no upper bound.</summary>
     /// <param name="first">The first key. It must not be empty.</param>
     /// <returns>The range.</returns>
     public static StoreRange From(Bytes first) => new(Checked(first).Memory, s_zero);
 
     /// <summary>Returns the range from one key to another.</summary>
     /// <param name="first">The first key. It must not be empty.</param>
-    /// <param name="end">The key after the last one of the range. It must not be empty.</param>
+    /// <param name="end">The exclusive upper bound. It must not be empty.</param>
     /// <returns>The range. It is empty if <paramref name="end"/> is not greater than <paramref name="first"/>.</returns>
     public static StoreRange Between(Bytes first, Bytes end)
     {
-        // In etcd, an end of one zero byte means "to the last key". Here it is an ordinary key. No key is smaller, so the range is empty.
+        // etcd interprets a single zero byte as "no upper bound". Here it is an ordinary key, and no key sorts before it.
         if (Checked(end).Span.SequenceEqual(s_zero)) return s_nothing;
         return new(Checked(first).Memory, end.Memory);
     }

@@ -3,12 +3,11 @@ using ActorQuorum.KeyValues.Etcd;
 namespace ActorQuorum.Stores;
 
 /// <summary>
-/// Writes that take effect together, in one revision, if all conditions are true. A transaction has at most 128 conditions and 128 writes,
-/// and writes each key only once.
+/// A set of writes that are applied atomically, in one revision, if all conditions are true. A transaction can have up to 128 conditions
+/// and 128 writes, and can write each key only once.
 /// </summary>
 public sealed class StoreTransaction
 {
-    /// <summary>The transaction as an etcd request.</summary>
     internal TxnRequest Request { get; } = new();
 
     /// <summary>Requires that a key exists.</summary>
@@ -39,8 +38,7 @@ public sealed class StoreTransaction
     /// <summary>Writes a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="lease">The id of the lease that deletes the key when it ends, or 0. If the lease does not exist, the transaction
-    /// fails.</param>
+    /// <param name="lease">The lease to attach the key to, or 0 for none. The transaction fails if the lease does not exist.</param>
     /// <returns>This transaction.</returns>
     public StoreTransaction Put(Bytes key, Bytes value, long lease = 0)
     {

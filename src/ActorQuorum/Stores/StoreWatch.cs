@@ -22,7 +22,8 @@ internal static class StoreWatch
             cancellationToken.ThrowIfCancellationRequested();
             var state = watch.Read(changes, MaxChanges, MaxBytes);
             if (state == WatchState.Compacted) throw Compacted(watch);
-            if (state == WatchState.Over) throw new QuorumException(QuorumError.Stopped, "the node has stopped; watch another one from the next revision");
+            if (state == WatchState.Over)
+                throw new QuorumException(QuorumError.Stopped, "the node has stopped; resume the watch on another node");
             for (var first = 0; first < changes.Count;)
             {
                 var end = first + 1;
@@ -51,11 +52,15 @@ internal static class StoreWatch
     private static CompactedException Compacted(Watch watch)
     {
         var compacted = watch.CompactedRevision;
-        return new($"the changes from revision {watch.Next} on were compacted (the store was compacted at revision {compacted}); read the keys again", compacted);
+        return new(
+            $"the changes from revision {watch.Next} on were compacted (the store was compacted at revision {compacted}); "
+            + "read the keys again",
+            compacted);
     }
 
     private static StoreChange ToChange(KeyVersion change, Watch watch) =>
         new(change.Key, change.IsLive ? ToEntry(change) : null, watch.PreviousOf(change) is { } previous ? ToEntry(previous) : null);
 
-    private static StoreEntry ToEntry(KeyVersion version) => new(version.Key, version.Value, version.CreateRevision, version.ModRevision, version.Version) { Lease = version.Lease };
+    private static StoreEntry ToEntry(KeyVersion version) =>
+        new(version.Key, version.Value, version.CreateRevision, version.ModRevision, version.Version) { Lease = version.Lease };
 }

@@ -7,8 +7,8 @@ using Akka.Actor;
 namespace ActorQuorum.Tests.Actors;
 
 /// <summary>
-/// Runs one of a node's actors on the test's thread and in virtual time. Each call returns when no work is left. The node's other actors only
-/// record their messages.
+/// Runs one of a node's actors on the test's thread, in virtual time. Each call returns when no work is left. The node's other
+/// actors only record the messages they receive.
 /// </summary>
 internal sealed class ActorRig
 {
@@ -18,7 +18,8 @@ internal sealed class ActorRig
     public ActorRig()
     {
         _process = new(_simulation, node: 1, new(_simulation));
-        Environment = new(_process.System, _process.Clock, _process.Lifetime, name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
+        Environment = new(
+            _process.System, _process.Clock, _process.Lifetime, name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
         Context = new(Environment, () => DiskSpace.Enough)
         {
             Node = Record("node", Node), Election = Record("election", Election), Storage = Record("storage", Storage),
@@ -26,10 +27,9 @@ internal sealed class ActorRig
         };
     }
 
-    /// <summary>The actor system, its clock and its disk.</summary>
     public ActorEnvironment Environment { get; }
 
-    /// <summary>The five actors. A test replaces the recording one by the actor under test.</summary>
+    /// <summary>References to the five recording actors. A test replaces one of them with the actor under test.</summary>
     public NodeContext Context { get; }
 
     public List<object> Node { get; } = [];
@@ -42,7 +42,7 @@ internal sealed class ActorRig
 
     public List<object> Clock { get; } = [];
 
-    /// <summary>Sends a message and runs all work that follows. Throws the exception of an actor.</summary>
+    /// <summary>Sends a message and runs all resulting work. Rethrows any exception that an actor throws.</summary>
     public void Tell(IActorRef actor, object message)
     {
         actor.Tell(message, ActorRefs.NoSender);

@@ -13,7 +13,7 @@ public sealed class ClockActorTests
     public ClockActorTests() => _clock = _rig.Environment.Start("clock", () => new ClockActor(_rig.Context));
 
     [Fact]
-    public void However_often_the_timer_rings_one_tick_waits()
+    public void Only_one_tick_is_queued_no_matter_how_often_the_timer_fires()
     {
         for (var i = 0; i < 5; i++) Tell(ClockMessage.TimerFired);
         _rig.Election.ShouldBe([Tick.Instance]);
@@ -21,7 +21,7 @@ public sealed class ClockActorTests
     }
 
     [Fact]
-    public void A_slow_actor_holds_back_its_own_ticks_only()
+    public void A_slow_actor_delays_only_its_own_ticks()
     {
         Tell(ClockMessage.TimerFired);
         Tell(ClockMessage.ElectionTicked);

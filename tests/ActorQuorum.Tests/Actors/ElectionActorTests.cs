@@ -18,8 +18,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Tests.Actors;
 
 /// <summary>
-/// The ElectionActor in Akka's test kit. Probes take the places of the node's other actors and of the other members. Everything runs on the
-/// test's thread, and time passes only when the test says so.
+/// Runs the ElectionActor in Akka's TestKit, with probes in place of the node's other actors and the other members. Everything runs
+/// on the test's thread, and the test advances time manually.
 /// </summary>
 public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
 {
@@ -40,14 +40,20 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         var context = new NodeContext(environment, () => DiskSpace.Enough) { Node = _node };
         var peers = new ProbedPeers(_others);
         context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers, _applied));
-        var options = new RaftOptions { Self = s_members[0].Id, Incarnation = 0xA, Members = [.. s_members.Select(member => member.Id)], ElectionTimeout = s_timeout, Seed = 1 };
+        var options = new RaftOptions
+        {
+            Self = s_members[0].Id, Incarnation = 0xA, Members = [.. s_members.Select(member => member.Id)],
+            ElectionTimeout = s_timeout, Seed = 1,
+        };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_members]), []), context.Now);
-        var (messages, identity) = (new MessageLog(NullLogger.Instance, "n1", id => id.ToString()), new IdentityLog(NullLogger.Instance, "n1", id => id.ToString()));
-        context.Election = _election = ActorOfAsTestActorRef(() => new ElectionActor(context, core, peers, new NodeTally(), messages, identity, 100));
+        var messages = new MessageLog(NullLogger.Instance, "n1", id => id.ToString());
+        var identity = new IdentityLog(NullLogger.Instance, "n1", id => id.ToString());
+        context.Election = _election = ActorOfAsTestActorRef(
+            () => new ElectionActor(context, core, peers, new NodeTally(), messages, identity, 100));
     }
 
     [Fact]
-    public void A_member_leads_with_the_votes_of_a_majority_until_it_hears_a_higher_term()
+    public void A_member_elected_by_a_majority_stays_leader_until_it_sees_a_higher_term()
     {
         _others.SetAutoPilot(new DelegateAutoPilot((_, message) =>
         {
@@ -58,12 +64,13 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         Pass(2 * s_timeout);
         _node.FishForMessage(message => message is ElectionTurn { Status.Role: Role.Leader });
 
-        _election.Tell(new Received(new Heartbeat(0, s_members[1].Id, s_members[0].Id, Term: 9, Incarnation: 0xB, CommitIndex: 0, Round: 1)));
+        _election.Tell(new Received(
+            new Heartbeat(0, s_members[1].Id, s_members[0].Id, Term: 9, Incarnation: 0xB, CommitIndex: 0, Round: 1)));
         _node.FishForMessage(message => message is ElectionTurn { Status: { Role: Role.Follower, Term: 9 } });
     }
 
     [Fact]
-    public void A_message_of_the_constant_election_is_ignored()
+    public void A_constant_election_message_is_ignored()
     {
         _election.Tell(new FromPeer(s_members[1].Id, new ProcessorsRequest(1)));
         for (var i = 0; i < 100; i++)
@@ -75,22 +82,23 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         _others.FishForMessage(message => message is RequestVote);
     }
 
-    /// <summary>All nodes compute the answers. Only the node with the waiting callers keeps them.</summary>
+    /// <summary>Every node computes the results, but only the node where the callers are waiting keeps them.</summary>
     [Fact]
-    public void A_follower_keeps_no_answers()
+    public void A_follower_keeps_no_command_results()
     {
         ImmutableArray<Entry> entries = [new(1, 1, EntryKind.Command, new byte[10]), new(2, 1, EntryKind.Command, new byte[10])];
-        _election.Tell(new Received(new AppendEntries(0, s_members[1].Id, s_members[0].Id, Term: 1, Incarnation: 0xB, 0, 0, entries, CommitIndex: 2)));
+        _election.Tell(new Received(
+            new AppendEntries(0, s_members[1].Id, s_members[0].Id, Term: 1, Incarnation: 0xB, 0, 0, entries, CommitIndex: 2)));
         _applied.Sum(work => work.Entries.Length).ShouldBe(2);
         _applied.ShouldAllBe(work => work.AwaitedIndexes.Count == 0);
     }
 
     [Fact]
-    public void A_member_without_a_majority_never_leads()
+    public void A_member_without_a_majority_never_becomes_leader()
     {
         Pass(100 * s_timeout);
         _lifetime.Failure.ShouldBeNull();
-        _others.HasMessages.ShouldBeTrue("it asks for votes");
+        _others.HasMessages.ShouldBeTrue("the member requests votes");
         while (_node.HasMessages) _node.ExpectMsg<ElectionTurn>().Status.Role.ShouldNotBe(Role.Leader);
     }
 
@@ -105,7 +113,8 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private static RequestVoteReply VoteFor(RequestVote request) => new(
-        0, request.To, request.From, request.Term, s_members.Single(member => member.Id == request.To).Incarnation, request.Term, IsGranted: true, request.IsPreVote);
+        0, request.To, request.From, request.Term, s_members.Single(member => member.Id == request.To).Incarnation,
+        request.Term, IsGranted: true, request.IsPreVote);
 
     private sealed class ProbedPeers(TestProbe members) : IPeers
     {
@@ -124,7 +133,7 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         public PeerConnection GetConnectionStatus(MemberId member) => throw new NotSupportedException();
     }
 
-    /// <summary>A disk that takes no time.</summary>
+    /// <summary>A storage actor whose writes complete immediately.</summary>
     private sealed class InstantStorage(NodeContext context, IPeers peers, List<ApplyWork> applied) : UntypedActor
     {
         protected override void OnReceive(object message)

@@ -8,7 +8,8 @@ namespace ActorQuorum.Tests.Actors;
 
 public sealed class LeaderlessLogTests
 {
-    private static readonly MemberInfo[] s_members = [new(new(1), "n1", "n1:1", "n1:2"), new(new(2), "n2", "n2:1", "n2:2"), new(new(3), "n3", "n3:1", "n3:2")];
+    private static readonly MemberInfo[] s_members =
+        [new(new(1), "n1", "n1:1", "n1:2"), new(new(2), "n2", "n2:1", "n2:2"), new(new(3), "n3", "n3:1", "n3:2")];
     private static readonly CoreStatus s_leaderless = new(Role.Follower, 1, MemberId.None, 0, 0, 0, CanVote: true);
     private readonly NodeView _view = new(1, s_members[0], s_members, new NodeTally()) { Core = s_leaderless };
     private readonly RecordedPeers _peers = new() { IsUp = false };
@@ -18,7 +19,7 @@ public sealed class LeaderlessLogTests
     public LeaderlessLogTests() => _log = new(_logger, _view, _peers);
 
     [Fact]
-    public void It_names_the_members_that_are_missing_once_a_minute()
+    public void Unreachable_members_are_logged_once_a_minute()
     {
         for (var second = 0; second < 66; second++) _log.Check(TimeSpan.FromSeconds(second));
         _logger.Warnings.Select(line => line.Trim()).ShouldBe([
@@ -28,7 +29,7 @@ public sealed class LeaderlessLogTests
 
     [Fact]
     [Trait("Issue", "16.8")]
-    public void It_says_once_that_this_node_was_removed()
+    public void The_removal_of_this_node_is_logged_once()
     {
         _view.Follow(new(Membership.Unbound([new(2), new(3)]), IsCommitted: true, Departing: []));
         for (var second = 0; second < 66; second++) _log.Check(TimeSpan.FromSeconds(second));
@@ -36,7 +37,7 @@ public sealed class LeaderlessLogTests
     }
 
     [Fact]
-    public void It_is_silent_during_an_election_and_under_a_leader()
+    public void Nothing_is_logged_during_a_short_election_or_while_there_is_a_leader()
     {
         for (var second = 0; second < 60; second++)
         {

@@ -16,7 +16,7 @@ public sealed class NodeActorTests
     private readonly NodeRig _node = new();
 
     [Fact]
-    public void A_request_waits_for_a_leader_and_goes_to_it_once()
+    public void A_request_waits_for_a_leader_and_is_proposed_once()
     {
         var (request, reply) = _node.Ask();
         _node.TakeProposed().ShouldBeEmpty();
@@ -45,7 +45,8 @@ public sealed class NodeActorTests
     [InlineData(2, 0, false)]
     [InlineData(3, 0, true)]
     [InlineData(3, 1, false)]
-    public void A_hash_is_refused_below_the_compacted_revision_and_with_other_users_than_the_leader(long revision, int usersAhead, bool isHashed)
+    public void A_hash_request_is_refused_if_the_revision_is_compacted_or_the_auth_version_differs(
+        long revision, int usersAhead, bool isHashed)
     {
         var store = new KeyValueStore();
         for (var i = 0; i < 3; i++) store.Apply(1, StoredText.Put("key", $"{i}"));
@@ -69,10 +70,12 @@ public sealed class NodeActorTests
         _node.Pending.Count.ShouldBe(0);
     }
 
-    /// <summary>The latest committed configuration does not contain this node. The one that adds it again is not committed yet.</summary>
+    /// <summary>
+    /// The latest committed configuration does not contain this node, and the configuration that adds it back is not committed yet.
+    /// </summary>
     [Fact]
     [Trait("Row", "CO-2")]
-    public void A_change_that_the_leader_is_not_ready_for_is_repeated_at_the_next_tick()
+    public void A_change_that_the_leader_is_not_ready_for_is_retried_on_the_next_tick()
     {
         _node.Follow(new Membership([new Voter(NodeRig.Other, 1)]));
         _node.Turn(NodeRig.Self);
@@ -86,7 +89,7 @@ public sealed class NodeActorTests
     }
 
     [Fact]
-    public void A_command_refused_during_a_hand_over_is_repeated_at_the_next_tick()
+    public void A_command_refused_during_a_hand_over_is_retried_on_the_next_tick()
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
@@ -110,7 +113,7 @@ public sealed class NodeActorTests
     }
 
     [Fact]
-    public void A_command_refused_by_an_overloaded_leader_fails_at_once()
+    public void A_command_refused_by_an_overloaded_leader_fails_immediately()
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
@@ -153,7 +156,7 @@ public sealed class NodeActorTests
     }
 
     [Fact]
-    public void A_leader_tells_a_follower_where_to_read_and_ships_no_data()
+    public void A_leader_answers_a_forwarded_query_with_only_the_read_index()
     {
         _node.Turn(NodeRig.Self);
         _node.Tell(new FromPeer(NodeRig.Other, new Forward(3, RequestKind.Query, default, TimeSpan.FromSeconds(7))));
@@ -192,9 +195,9 @@ public sealed class NodeActorTests
             sent => sent.To.ShouldBe(s_third), sent => sent.Message.ShouldBeOfType<Forward>().RequestId.ShouldBe(request.Id));
     }
 
-    /// <summary>A command may have reached the former leader's log, so it is not repeated.</summary>
+    /// <summary>A command may have reached the former leader's log, so it is not retried.</summary>
     [Fact]
-    public void A_forwarded_query_is_repeated_at_a_new_leader_and_a_command_is_not()
+    public void A_forwarded_query_is_retried_on_a_new_leader_but_a_command_is_not()
     {
         _node.Turn(NodeRig.Other);
         var (query, answer) = _node.Ask(RequestKind.Query);
@@ -207,20 +210,20 @@ public sealed class NodeActorTests
         to.ShouldBe(s_third);
         message.ShouldBeOfType<Forward>().RequestId.ShouldBe(query.Id);
         _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(query.Id, null, null, null, ReadIndex: 7)));
-        _node.Storage.ShouldBeEmpty("the former leader gets no more requests");
+        _node.Storage.ShouldBeEmpty("the former leader's reply is ignored");
         answer.Answers.ShouldBeEmpty();
     }
 
     [Fact]
-    public void The_storage_continues_after_the_previous_answers_were_sent()
+    public void The_storage_actor_resumes_after_the_previous_answers_are_sent()
     {
         _node.Tell(ApplyPaused.Instance);
         _node.Storage.ShouldBe([ApplyMore.Instance]);
     }
 
-    /// <summary>The connections already treat it as an unknown node.</summary>
+    /// <summary>The transport already handles the node as an unknown peer.</summary>
     [Fact]
-    public void An_unknown_node_is_not_made_a_known_member()
+    public void An_unknown_peer_is_not_registered_as_a_member()
     {
         _node.Tell(new UnknownPeerConnected(s_third, new("n3", "n3:1")));
         _node.Peers.Known.ShouldBeEmpty();

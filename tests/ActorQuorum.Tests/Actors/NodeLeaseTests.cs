@@ -27,7 +27,7 @@ public sealed class NodeLeaseTests
     }
 
     [Fact]
-    public void A_keep_alive_finds_no_lease_if_an_older_leader_has_ended_it()
+    public void A_keep_alive_fails_if_a_former_leader_has_revoked_the_lease()
     {
         Lead();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
@@ -38,7 +38,7 @@ public sealed class NodeLeaseTests
     }
 
     [Fact]
-    public void An_expired_lease_is_not_renewed_unless_its_end_was_refused()
+    public void A_keep_alive_for_an_expired_lease_waits_until_the_lease_is_revoked()
     {
         Lead();
         _node.Pass(TimeSpan.FromSeconds(5.1));
@@ -71,7 +71,7 @@ public sealed class NodeLeaseTests
     }
 
     [Fact]
-    public void A_node_that_leads_again_restarts_all_leases()
+    public void A_reelected_leader_restarts_all_lease_timers()
     {
         Lead();
         _node.Pass(TimeSpan.FromSeconds(4));

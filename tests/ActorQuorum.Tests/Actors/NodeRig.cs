@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Tests.Actors;
 
-/// <summary>Runs a NodeActor alone. Its messages to other actors and members are recorded.</summary>
+/// <summary>Runs a NodeActor in isolation. Its messages to other actors and members are recorded.</summary>
 internal sealed class NodeRig
 {
     public const long MaxPending = 3;
@@ -23,7 +23,8 @@ internal sealed class NodeRig
 
     public NodeRig(params string[] processors)
     {
-        IStateMachine machine = new KeyValueStore(processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
+        IStateMachine machine = new KeyValueStore(processors: new(
+            processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
         MemberInfo[] members = [new(Self, "n1", "n1:1", "n1:2"), new(Other, "n2", "n2:1", "n2:2")];
         var view = new NodeView(1, members[0], members, Tally);
         _actor = _rig.Environment.Start("node", () => new NodeActor(
@@ -31,7 +32,9 @@ internal sealed class NodeRig
         {
             Leaderless = new(NullLogger.Instance, view, Peers),
             Validate = machine.Validate,
-            Availability = new(machine.Processors, Silence, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0, new(NullLogger.Instance, "n1", view.NameOf)),
+            Availability = new(
+                machine.Processors, Silence, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0,
+                new(NullLogger.Instance, "n1", view.NameOf)),
         });
     }
 
@@ -58,7 +61,7 @@ internal sealed class NodeRig
 
     public void Tell(object message) => _rig.Tell(_actor, message);
 
-    /// <summary>Sends the results of a turn of the core with this leader.</summary>
+    /// <summary>Reports the results of a core turn, with the given member as the leader.</summary>
     public void Turn(
         MemberId leader, ImmutableArray<Accepted> accepted = default, ImmutableArray<Refused> refused = default,
         ImmutableArray<ReadReady> reads = default) => Tell(new ElectionTurn(
@@ -67,7 +70,10 @@ internal sealed class NodeRig
 
     /// <summary>Reports a committed configuration from a core without a leader.</summary>
     public void Follow(Membership members) =>
-        Tell(new ElectionTurn([], [], [], [], new(Role.Follower, 1, MemberId.None, 0, 0, 0, true)) { Membership = new([], [], new(members, IsCommitted: true, [])) });
+        Tell(new ElectionTurn([], [], [], [], new(Role.Follower, 1, MemberId.None, 0, 0, 0, true))
+        {
+            Membership = new([], [], new(members, IsCommitted: true, [])),
+        });
 
     /// <summary>Reports that the core, as the leader, has refused a change.</summary>
     public void RefuseChange(ChangeRefused refused) =>
@@ -83,13 +89,11 @@ internal sealed class NodeRig
         Tell(NodeTick.Instance);
     }
 
-    /// <summary>Sends a client's command.</summary>
     public (Request Request, RecordedReply Reply) Ask(TimeSpan? timeout = null) => Ask(RequestKind.Command, timeout);
 
-    /// <summary>Sends a client's command or query.</summary>
     public (Request Request, RecordedReply Reply) Ask(RequestKind kind, TimeSpan? timeout = null) => Ask(kind, new byte[10], timeout);
 
-    /// <summary>Sends the queries of two clients, and perhaps another message, in one turn.</summary>
+    /// <summary>Sends the queries of two clients, and optionally another message, in one turn.</summary>
     public (RecordedReply First, RecordedReply Second) AskTwoQueries(object? another = null)
     {
         var (first, second) = (new RecordedReply(), new RecordedReply());
@@ -100,11 +104,9 @@ internal sealed class NodeRig
         return (first, second);
     }
 
-    /// <summary>Sends a client's command for a processor.</summary>
     public (Request Request, RecordedReply Reply) Enqueue(string processor, TimeSpan? timeout = null) =>
         Ask(RequestKind.Command, ProcessFields.Encode(processor, default), timeout);
 
-    /// <summary>Sends a client's request about a lease.</summary>
     public (Request Request, RecordedReply Reply) AskLease(ReadOnlyMemory<byte> query) => Ask(RequestKind.Lease, query, null);
 
     /// <summary>Returns the commands that were proposed to the core since the last call.</summary>

@@ -15,7 +15,8 @@ public sealed class NodeViewTests
         var view = new NodeView(1, self, [self], new());
         var heard = new List<Role>();
         view.RoleChanged += change => heard.Add(change.To);
-        RoleChange To(Role role) => new(Role.Follower, role, 1, MemberId.None, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero, ImmutableArray<MemberId>.Empty);
+        RoleChange To(Role role) =>
+            new(Role.Follower, role, 1, MemberId.None, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero, ImmutableArray<MemberId>.Empty);
 
         view.Announce(To(Role.Candidate));
         view.Silence();
@@ -25,7 +26,7 @@ public sealed class NodeViewTests
     }
 
     [Fact]
-    public void A_node_that_joins_is_not_removed_by_a_configuration_from_before()
+    public void A_joining_node_is_not_removed_by_a_configuration_that_predates_it()
     {
         var (first, joining) = (new MemberInfo(new MemberId(1), "n1", "h:1", "h:2"), new MemberInfo(new MemberId(2), "n2", "h:3", "h:4"));
         var view = new NodeView(1, joining, [first, joining], new());
@@ -37,6 +38,7 @@ public sealed class NodeViewTests
         view.Follow(Committed(first));
         view.IsDetached.ShouldBeTrue();
 
-        static ConfigurationInUse Committed(params IEnumerable<MemberInfo> members) => new(Membership.Unbound([.. members.Select(member => member.Id)]), true, []);
+        static ConfigurationInUse Committed(params IEnumerable<MemberInfo> members) =>
+            new(Membership.Unbound([.. members.Select(member => member.Id)]), true, []);
     }
 }

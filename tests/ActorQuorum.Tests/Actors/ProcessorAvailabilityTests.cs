@@ -20,7 +20,7 @@ public sealed class ProcessorAvailabilityTests
     public ProcessorAvailabilityTests() => _availability = Of("a", "b");
 
     [Fact]
-    public void A_new_leader_waits_for_an_answer_of_every_reachable_member()
+    public void A_new_leader_waits_for_an_answer_from_every_reachable_member()
     {
         Begin();
         Verdict("a").ShouldBe("waits");
@@ -75,7 +75,7 @@ public sealed class ProcessorAvailabilityTests
     }
 
     [Fact]
-    public void An_answer_is_void_after_its_connection_was_lost()
+    public void An_answer_is_discarded_when_the_connection_is_lost()
     {
         BeginTold();
         var before = NumberOf(Two);
@@ -87,7 +87,7 @@ public sealed class ProcessorAvailabilityTests
 
         _unreachable.Add(Two);
         _availability.RecordDisconnect(Two, _now);
-        Verdict("a").ShouldBe("admitted", "it is down");
+        Verdict("a").ShouldBe("admitted", "n2 is down");
     }
 
     [Fact]
@@ -104,14 +104,14 @@ public sealed class ProcessorAvailabilityTests
     }
 
     [Fact]
-    public void A_member_that_never_answers_counts_as_one_without_processors()
+    public void A_member_that_never_answers_is_assumed_to_have_no_processors()
     {
         Begin();
         Tell(Two, "a", "b");
         PassHearing(Silence - Moment, Two, Three);
         Verdict("a").ShouldBe("waits");
         PassHearing(Moment + Moment, Two, Three);
-        Verdict("a").ShouldStartWith("whether n3 could apply processor 'a' is not known");
+        Verdict("a").ShouldStartWith("n3 did not report whether it has processor 'a'");
 
         Tell(Three, "a");
         Verdict("a").ShouldBe("admitted");
@@ -128,22 +128,23 @@ public sealed class ProcessorAvailabilityTests
     }
 
     [Fact]
-    public void A_question_is_repeated_until_it_is_answered_and_rarely_afterwards()
+    public void A_request_is_repeated_often_until_it_is_answered_and_rarely_afterwards()
     {
         Begin();
         Tell(Two, "a", "b");
         _asked.Clear();
         PassHearing(Silence, Two, Three);
         _asked.Count(asked => asked.To == Three).ShouldBeInRange(3, 4);
-        _asked.Where(asked => asked.To == Three).Select(asked => asked.Number).Distinct().ShouldHaveSingleItem("the number of the question is still current");
+        _asked.Where(asked => asked.To == Three).Select(asked => asked.Number).Distinct()
+            .ShouldHaveSingleItem("retries use the same request number");
         _asked.Clear();
         PassHearing(2 * ProcessorAvailability.RepeatPeriod, Two, Three);
         _asked.Count(asked => asked.To == Two).ShouldBe(2);
-        _asked.Count(asked => asked.To == Three).ShouldBe(2, "a silent member gets few questions");
+        _asked.Count(asked => asked.To == Three).ShouldBe(2, "a member that never answers is asked less often");
     }
 
     [Fact]
-    public void The_next_answer_shows_what_a_restart_changed()
+    public void A_later_answer_replaces_the_processors_reported_before_a_restart()
     {
         BeginTold();
         Tell(Two, "a").ShouldBeTrue();
@@ -173,7 +174,7 @@ public sealed class ProcessorAvailabilityTests
     }
 
     [Fact]
-    public void A_leader_without_processors_asks_nobody()
+    public void A_leader_without_processors_sends_no_requests()
     {
         _availability = Of();
         Begin();
@@ -183,7 +184,7 @@ public sealed class ProcessorAvailabilityTests
     }
 
     [Fact]
-    public void A_refusal_names_only_a_few_members()
+    public void A_refusal_lists_only_a_few_members()
     {
         Begin();
         for (var id = 2UL; id < 100; id++)
@@ -192,7 +193,8 @@ public sealed class ProcessorAvailabilityTests
             Tell(new(id), "b");
         }
 
-        Verdict("a").ShouldBe("n10, n11, n12, n13, n14, n15, n16 and 91 more run a build without processor 'a': roll the build out there first");
+        Verdict("a").ShouldBe(
+            "n10, n11, n12, n13, n14, n15, n16 and 91 more run a build without processor 'a': roll the build out there first");
     }
 
     [Fact]
@@ -237,5 +239,6 @@ public sealed class ProcessorAvailabilityTests
         }
     }
 
-    private string Verdict(string processor) => _availability.Admits(processor, _now, out var rejection) ? "admitted" : rejection ?? "waits";
+    private string Verdict(string processor) =>
+        _availability.Admits(processor, _now, out var rejection) ? "admitted" : rejection ?? "waits";
 }

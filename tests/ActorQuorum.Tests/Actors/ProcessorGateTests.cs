@@ -50,7 +50,9 @@ public sealed class ProcessorGateTests
         _node.Turn(NodeRig.Self);
         var (_, reply) = _node.Enqueue("of-another-build");
         _node.Peers.Take();
-        _node.Tell(new FromPeer(NodeRig.Other, new Forward(3, RequestKind.Command, ProcessFields.Encode("of-another-build", default), TimeSpan.FromSeconds(7))));
+        _node.Tell(new FromPeer(
+            NodeRig.Other,
+            new Forward(3, RequestKind.Command, ProcessFields.Encode("of-another-build", default), TimeSpan.FromSeconds(7))));
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBe(new ForwardReply(3, null, QuorumError.UnknownProcessor, reply.Message));
     }
 
@@ -64,13 +66,13 @@ public sealed class ProcessorGateTests
     }
 
     [Fact]
-    public void A_command_that_timed_out_names_the_members_it_waited_for()
+    public void A_command_that_timed_out_reports_the_members_it_waited_for()
     {
         _node.Turn(NodeRig.Self);
         var (_, reply) = _node.Enqueue("known", NodeRig.Silence / 2);
         _node.Pass(NodeRig.Silence / 2);
         reply.Answers.ShouldBe([nameof(QuorumError.UnknownProcessor)]);
-        reply.Message!.ShouldStartWith("whether n2 could apply processor 'known' is not known");
+        reply.Message!.ShouldStartWith("n2 did not report whether it has processor 'known'");
         _node.Pending.Count.ShouldBe(0);
     }
 
@@ -100,7 +102,7 @@ public sealed class ProcessorGateTests
     }
 
     [Fact]
-    public void A_follower_asks_nobody()
+    public void A_follower_does_not_request_processor_lists()
     {
         _node.Turn(NodeRig.Other);
         _node.Tell(new MemberAnswered(NodeRig.Other));

@@ -12,7 +12,7 @@ internal sealed class RecordedPeers : IPeers
 
     public bool IsUp { get; set; } = true;
 
-    /// <summary>Whether the members are connected and yet no message can be sent.</summary>
+    /// <summary>Whether sending fails even though the members are connected.</summary>
     public bool IsFull { get; set; }
 
     public List<MemberId> Known { get; } = [];

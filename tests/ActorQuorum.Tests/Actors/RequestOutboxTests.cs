@@ -16,7 +16,8 @@ public sealed class RequestOutboxTests
     public void Requests_of_a_full_batch_that_was_not_sent_are_returned()
     {
         _peers.IsFull = true;
-        for (var id = 1; id <= 3; id++) _outbox.Send(s_leader, new Forward(id, RequestKind.Command, new byte[15_000], TimeSpan.FromSeconds(1))).ShouldBeTrue();
+        for (var id = 1; id <= 3; id++)
+            _outbox.Send(s_leader, new Forward(id, RequestKind.Command, new byte[15_000], TimeSpan.FromSeconds(1))).ShouldBeTrue();
         _peers.IsFull = false;
         _outbox.Flush().Select(forward => forward.RequestId).ShouldBe([1, 2]);
         _peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>().RequestId.ShouldBe(3);
@@ -46,7 +47,8 @@ public sealed class RequestOutboxTests
         var lost = _peers.Take().Select(sent => sent.Message).OfType<ForwardReply>().Single(reply => reply.Result is null);
         (lost.Error, lost.Detail).ShouldBe((
             QuorumError.OutcomeUnknown,
-            "the command was applied, but the leader's answer of 4194304 bytes is too large for a message between nodes; send the request to the leader, or ask for less data"));
+            "the command was applied, but the leader's answer of 4194304 bytes is too large for a message between nodes; "
+            + "send the request to the leader, or ask for less data"));
 
         _peers.IsFull = true;
         _outbox.Tick();
@@ -62,7 +64,9 @@ public sealed class RequestOutboxTests
     {
         var text = new string('é', 200);
         for (var id = 1; id <= 1000; id++)
-            _outbox.Send(s_leader, isResult ? new ForwardReply(id, new(1, text, 1, default), null, null) : new ForwardReply(id, null, QuorumError.Overloaded, text));
+            _outbox.Send(s_leader, isResult
+                ? new ForwardReply(id, new(1, text, 1, default), null, null)
+                : new ForwardReply(id, null, QuorumError.Overloaded, text));
         _outbox.Flush();
         _peers.Sent.Sum(message => message is RequestBatch batch ? batch.Replies.Length : 1).ShouldBe(1000);
         _peers.Sent.ShouldAllBe(message => MessageEncoding.Fits(message, MinFrameBytes));

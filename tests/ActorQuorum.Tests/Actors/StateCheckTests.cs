@@ -27,7 +27,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void A_missing_answer_that_could_give_a_majority_leaves_the_result_open()
+    public void The_result_is_undecided_while_a_missing_answer_could_form_a_majority()
     {
         var verdict = Evaluate(7, 8, null);
         verdict.IsOpen.ShouldBeTrue();
@@ -44,7 +44,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void Only_answers_of_all_current_voters_are_complete()
+    public void A_verdict_is_complete_only_if_all_current_voters_answered()
     {
         Evaluate(7, 8, 7).IsComplete.ShouldBeTrue();
         Evaluate(7, 7, null).IsComplete.ShouldBeFalse();
@@ -75,7 +75,7 @@ public sealed class StateCheckTests
     [Theory]
     [InlineData(1, 6)]
     [InlineData(60, 120)]
-    public void The_others_get_as_much_time_as_the_leader_needed(int leaderSeconds, int overSeconds)
+    public void Followers_get_extra_time_if_the_leader_was_slow(int leaderSeconds, int overSeconds)
     {
         var check = Begin();
         check.IsOver(TimeSpan.FromSeconds(leaderSeconds)).ShouldBeFalse();

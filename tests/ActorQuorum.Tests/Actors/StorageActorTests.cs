@@ -27,11 +27,12 @@ public sealed class StorageActorTests
     /// A new leader's first entry often replaces the last command of the former leader. The caller of that command needs an answer.
     /// </summary>
     [Fact]
-    public void An_applied_entry_of_any_kind_is_reported_where_a_caller_waits()
+    public void An_applied_entry_of_any_kind_is_reported_if_a_caller_waits_for_its_index()
     {
         ImmutableArray<Entry> entries = [Put(1), Put(2), new(3, 2, EntryKind.Noop, default), new(4, 2, EntryKind.Noop, default)];
         _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, new HashSet<long> { 2, 3 }));
-        _rig.Node.OfType<CommandsApplied>().SelectMany(applied => applied.Commands).Select(command => (command.Index, command.Term, command.Result?.Revision))
+        _rig.Node.OfType<CommandsApplied>().SelectMany(applied => applied.Commands)
+            .Select(command => (command.Index, command.Term, command.Result?.Revision))
             .ShouldBe([(2, 1, 3), (3, 2, null)]);
         _rig.Election.OfType<Applied>().Last().Index.ShouldBe(4);
     }
@@ -60,7 +61,8 @@ public sealed class StorageActorTests
         [
             .. Enumerable.Range(0, 100).Select(i => new Entry(i + 1, 1, EntryKind.Command, Command.Encode(
                 CommandKind.Txn, Txns.Do([.. Enumerable.Range(0, 100).Select(j => Txns.Put($"{i}/{j}"))])))),
-            new(101, 1, EntryKind.Command, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Txns.Bytes("0"), RangeEnd = Txns.Bytes("a") })),
+            new(101, 1, EntryKind.Command, Command.Encode(
+                CommandKind.DeleteRange, new DeleteRangeRequest { Key = Txns.Bytes("0"), RangeEnd = Txns.Bytes("a") })),
             Put(102),
         ];
         _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, new HashSet<long> { 101 }));
@@ -68,7 +70,10 @@ public sealed class StorageActorTests
         (_tally.Applied, held.Count).ShouldBe((102, 1));
     }
 
-    /// <summary>A login reads the users as soon as its read is answered. Until then the node may refuse everybody.</summary>
+    /// <summary>
+    /// A login looks up the user as soon as its read is answered. With a stale applied index, the node could still reject every
+    /// user.
+    /// </summary>
     [Fact]
     public void The_applied_index_is_known_before_a_read_that_waited_for_it_is_answered()
     {
@@ -87,9 +92,9 @@ public sealed class StorageActorTests
         _rig.Node.ShouldBeEmpty();
     }
 
-    /// <summary>A batch that changes nothing needs no disk, so no message follows when it is done.</summary>
+    /// <summary>An empty batch skips the disk, so the actor receives no completion message for it.</summary>
     [Fact]
-    public void The_log_is_closed_behind_a_batch_that_changes_nothing()
+    public void The_log_is_closed_after_an_empty_batch()
     {
         var isStopped = false;
         _rig.Context.Storage.Tell(new PersistWork(new Persist(0, null, 0, [], 0, 0, 1, [])));
@@ -103,7 +108,7 @@ public sealed class StorageActorTests
 
     private static Entry Put(long index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
 
-    /// <summary>Sends answers, and records how many entries were kept each time.</summary>
+    /// <summary>Records the applied index each time a read is answered.</summary>
     private sealed class ReadingNode(NodeTally tally, List<long> seen) : UntypedActor
     {
         protected override void OnReceive(object message)
@@ -112,6 +117,7 @@ public sealed class StorageActorTests
         }
     }
 
+    /// <summary>Records, for each batch of answers, how many applied entries were still unanswered.</summary>
     private sealed class AnsweringNode(NodeContext context, NodeTally tally, List<long> held) : UntypedActor
     {
         private long _sent;

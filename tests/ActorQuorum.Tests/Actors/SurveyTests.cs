@@ -8,7 +8,7 @@ using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Actors;
 
-/// <summary>A node collects the states of the other members. It needs no leader.</summary>
+/// <summary>A node can collect the status of the other members even without a leader.</summary>
 [Trait("Issue", "17.1")]
 public sealed class SurveyTests
 {
@@ -38,7 +38,7 @@ public sealed class SurveyTests
     }
 
     [Fact]
-    public void A_survey_waits_only_a_moment_for_a_member_that_hangs()
+    public void A_survey_waits_only_briefly_for_an_unresponsive_member()
     {
         _node.Tell(new SurveyMembers(_answers.Add));
         _node.Pass(TimeSpan.FromMilliseconds(100));
@@ -49,7 +49,7 @@ public sealed class SurveyTests
     }
 
     [Fact]
-    public void A_member_tells_its_state_without_a_leader()
+    public void A_member_reports_its_status_without_a_leader()
     {
         _node.Tell(new FromPeer(NodeRig.Other, new SummaryRequest(7)));
         var told = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<SummaryReply>();
@@ -57,7 +57,6 @@ public sealed class SurveyTests
     }
 }
 
-/// <summary>The elections that a node remembers.</summary>
 [Trait("Issue", "17.1")]
 public sealed class ElectionHistoryTests
 {
@@ -86,7 +85,8 @@ public sealed class ElectionHistoryTests
     public void Only_the_latest_elections_are_kept()
     {
         for (var term = 1; term <= 100; term++) Change(Role.Follower, term, s_other, RoleCause.LeaderHeard, s_other, TimeSpan.Zero);
-        _history.RecordsAt(TimeSpan.Zero).Select(election => election.Term).ShouldBe(Enumerable.Range(0, ElectionHistory.Limit).Select(i => 100L - i));
+        _history.RecordsAt(TimeSpan.Zero).Select(election => election.Term)
+            .ShouldBe(Enumerable.Range(0, ElectionHistory.Limit).Select(i => 100L - i));
     }
 
     private void Change(Role to, long term, MemberId leader, RoleCause cause, MemberId other, TimeSpan silence) =>

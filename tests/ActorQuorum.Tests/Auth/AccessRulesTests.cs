@@ -39,7 +39,7 @@ public sealed class AccessRulesTests
         var caller = _rig.Add("alice", (KeyAccess.Read, "r", "s"), (KeyAccess.Write, "w", "x"), (KeyAccess.ReadWrite, "b", "c"));
         var request = JsonParser.Default.Parse<RequestOp>(operation);
 
-        // Alone, and within a transaction.
+        // Send the request both on its own and inside a transaction.
         var txn = new TxnRequest { Success = { request } };
         Error(Send(request, caller)).ShouldBe(isPermitted ? "" : Denied);
         Error(_rig.Apply(CommandKind.Txn, txn, caller)).ShouldBe(isPermitted ? "" : Denied);
@@ -109,7 +109,8 @@ public sealed class AccessRulesTests
         Error(Put("a", alice)).ShouldBe("");
         Error(Put("b", bob)).ShouldBe(Denied);
         Error(Lease(LeaseRequests.Revoke(7, bob))).ShouldBe(Denied);
-        foreach (var (caller, error) in new[] { (alice, ""), (bob, Denied), (_rig.CallerOf("root"), ""), (default, "3 etcdserver: user name is empty") })
+        var cases = new[] { (alice, ""), (bob, Denied), (_rig.CallerOf("root"), ""), (default, "3 etcdserver: user name is empty") };
+        foreach (var (caller, error) in cases)
             foreach (var query in new[] { LeaseRequests.Keys(7, caller), LeaseRequests.All(caller), LeaseRequests.Access(7, caller) })
                 Error(_rig.Store.View.Query(query)).ShouldBe(error);
         Error(Lease(LeaseRequests.Revoke(7, alice))).ShouldBe("");
@@ -119,14 +120,15 @@ public sealed class AccessRulesTests
             _rig.Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Lease = 7 }, caller);
     }
 
-    /// <summary>Every node applies the request, so its cost must not depend on puts times keys.</summary>
+    /// <summary>Every node applies the request, so its cost must not be O(puts × keys).</summary>
     [Fact]
-    public void The_check_of_a_lease_does_not_visit_all_its_keys()
+    public void The_permission_check_for_a_lease_does_not_visit_all_its_keys()
     {
         const int Ranges = 200;
         var alice = _rig.Add("alice", [.. Enumerable.Range(0, Ranges).Select(i => (KeyAccess.Write, $"{i:000}/", $"{i:000}0"))]);
         _rig.Store.Apply(1, LeaseRequests.Grant(7, 60, Caller.Process));
-        for (var i = 0; i < 100 * Ranges; i++) Error(_rig.Apply(CommandKind.Put, Put($"{i % Ranges:000}/{i}"), Caller.Process)).ShouldBe("");
+        for (var i = 0; i < 100 * Ranges; i++)
+            Error(_rig.Apply(CommandKind.Put, Put($"{i % Ranges:000}/{i}"), Caller.Process)).ShouldBe("");
         var puts = Enumerable.Range(0, 100).Select(i => new RequestOp { RequestPut = Put($"000/{i}") });
         var txn = Command.Encode(CommandKind.Txn, new TxnRequest { Success = { puts } }, alice);
 

@@ -25,7 +25,7 @@ internal sealed class AuthRig
         return rig;
     }
 
-    /// <summary>Splits a line such as <c>user add alice</c> or <c>role grant r a b 2</c> into a change.</summary>
+    /// <summary>Parses a line such as <c>user add alice</c> or <c>role grant r a b 2</c> into a change.</summary>
     public static AuthChange Parse(string line)
     {
         var words = line.Split(' ');
@@ -49,13 +49,15 @@ internal sealed class AuthRig
 
     public CommandResult Apply(AuthChange change, Caller caller) => Store.Apply(++_index, Command.Encode(CommandKind.Auth, change, caller));
 
-    public CommandResult Apply(CommandKind kind, IMessage request, Caller caller) => Store.Apply(++_index, Command.Encode(kind, request, caller));
+    public CommandResult Apply(CommandKind kind, IMessage request, Caller caller) =>
+        Store.Apply(++_index, Command.Encode(kind, request, caller));
 
     public void Must(AuthChange change) => Apply(change, Caller.Process).Error.ShouldBeNull();
 
     public void Must(params string[] lines) => Array.ForEach(lines, line => Must(Parse(line)));
 
-    public void Add(string user, byte[] hash) => Must(new AuthChange { Kind = Kind.AddUser, User = user, Secret = ByteString.CopyFrom(hash) });
+    public void Add(string user, byte[] hash) =>
+        Must(new AuthChange { Kind = Kind.AddUser, User = user, Secret = ByteString.CopyFrom(hash) });
 
     /// <summary>Adds a user with one role, which has the permissions given as <c>access key end</c>.</summary>
     public Caller Add(string user, params (KeyAccess Access, string Key, string End)[] permissions)
@@ -69,7 +71,8 @@ internal sealed class AuthRig
 
     public Caller CallerOf(string user) => Caller.Of(State.Users[user]);
 
-    public CommandResult Put(string key, Caller caller) => Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key) }, caller);
+    public CommandResult Put(string key, Caller caller) =>
+        Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key) }, caller);
 
     private static StoredPermission Permission(string key, string end, string access) => new()
     {

@@ -48,7 +48,7 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    public void Each_change_raises_the_auth_revision_and_not_the_revision_of_the_store()
+    public void Each_change_increments_the_auth_revision_but_not_the_store_revision()
     {
         _rig.State.Revision.ShouldBe(1);
         _rig.Must("user add root", "user grant root root", "role add r", "role grant r a", "enable");
@@ -72,7 +72,9 @@ public sealed class AuthStateTests
     public void A_permission_for_the_same_range_replaces_the_previous_one()
     {
         _rig.Must("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
-        _rig.State.Roles["r"].Permissions.Select(permission => (permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
+        _rig.State.Roles["r"].Permissions
+            .Select(permission => (
+                permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
             .ShouldBe([("ab", KeyAccess.Read), ("ac", KeyAccess.ReadWrite), ("b", KeyAccess.Read)]);
         _rig.Must("role revoke r a c");
         _rig.State.Roles["r"].Permissions.Length.ShouldBe(2);
@@ -118,10 +120,12 @@ public sealed class AuthStateTests
 
     [Fact]
     [Trait("Issue", "15.7")]
-    public void Each_state_of_the_users_has_its_own_version()
+    public void Each_auth_change_produces_a_new_version()
     {
         var versions = new List<long>();
-        foreach (var change in new[] { "user add root", "user grant root root", "enable", "user add a", "disable", "enable", "disable", "user delete a" })
+        string[] changes =
+            ["user add root", "user grant root root", "enable", "user add a", "disable", "enable", "disable", "user delete a"];
+        foreach (var change in changes)
         {
             _rig.Must(change);
             versions.Add(_rig.Store.AuthVersion);
@@ -146,7 +150,7 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    public void A_node_starts_with_a_damaged_change_of_users_in_its_log()
+    public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
         new StartedAuth(_rig.Store, new(HardState.Initial, [damaged])).At(1).ShouldBeSameAs(_rig.State);

@@ -27,7 +27,7 @@ public sealed class AuthTokensTests
     }
 
     [Fact]
-    public void A_token_expires_without_use()
+    public void An_unused_token_expires()
     {
         var token = Issue();
         for (var i = 0; i < 3; i++)
@@ -36,17 +36,17 @@ public sealed class AuthTokensTests
             _issuer.Find(_rig.State, token).ShouldNotBeNull();
         }
 
-        _other.Find(_rig.State, token).ShouldBeNull("it was not used on this member");
+        _other.Find(_rig.State, token).ShouldBeNull("the token was not used on this member");
         _time.Advance(AuthTokens.Lifetime + TimeSpan.FromSeconds(1));
         _issuer.Find(_rig.State, token).ShouldBeNull();
-        _issuer.Find(_rig.State, token).ShouldBeNull("it does not become valid again");
+        _issuer.Find(_rig.State, token).ShouldBeNull("an expired token stays invalid");
     }
 
     [Theory]
     [InlineData("user password alice")]
     [InlineData("user delete alice")]
     [InlineData("user delete alice; user add alice")]
-    public void A_token_ends_with_the_password(string changes)
+    public void A_token_is_invalidated_when_the_password_changes_or_the_user_is_deleted(string changes)
     {
         var token = Issue();
         _issuer.Find(_rig.State, token).ShouldNotBeNull();
@@ -56,7 +56,7 @@ public sealed class AuthTokensTests
     }
 
     [Fact]
-    public void A_token_ends_when_authentication_is_disabled()
+    public void A_token_is_invalidated_when_authentication_is_disabled()
     {
         var token = Issue();
         _issuer.Find(_rig.State, token).ShouldNotBeNull();
@@ -65,7 +65,7 @@ public sealed class AuthTokensTests
     }
 
     [Fact]
-    public void A_token_survives_changes_of_roles()
+    public void A_token_survives_role_changes()
     {
         var token = Issue();
         _rig.Must("role add other", "user grant alice other", "user add bob");
@@ -78,7 +78,8 @@ public sealed class AuthTokensTests
         var token = Issue();
         for (var i = 0; i < token.Length; i++)
             _issuer.Find(_rig.State, string.Concat(token.AsSpan(0, i), token[i] == 'A' ? "Q" : "A", token.AsSpan(i + 1))).ShouldBeNull();
-        foreach (var other in new[] { "", ".", "abc.12", new string('A', 1000), token[..^4], token + "AAAA" }) _issuer.Find(_rig.State, other).ShouldBeNull(other);
+        foreach (var other in new[] { "", ".", "abc.12", new string('A', 1000), token[..^4], token + "AAAA" })
+            _issuer.Find(_rig.State, other).ShouldBeNull(other);
     }
 
     [Theory]

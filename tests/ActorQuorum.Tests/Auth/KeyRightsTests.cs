@@ -28,14 +28,17 @@ public sealed class KeyRightsTests
         Prop.ForAll(permissions.ToArbitrary(), keys.ToArbitrary(), (granted, wanted) =>
         {
             var order = Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right));
-            new KeyRights(granted).Include(wanted.ToImmutableSortedSet(order)).ShouldBe(wanted.All(key => granted.Any(one => Has(one, key))));
+            new KeyRights(granted).Include(wanted.ToImmutableSortedSet(order))
+                .ShouldBe(wanted.All(key => granted.Any(one => Has(one, key))));
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
     }
 
     private static void Compare(KeyInterval[] granted, KeyInterval wanted)
     {
         // Permissions can only change at these keys.
-        var borders = granted.SelectMany(one => new[] { one.Start.ToArray(), one.RangeEnd.ToArray(), [.. one.Start.Span, 0] }).Append(s_last);
+        var borders = granted
+            .SelectMany(one => new[] { one.Start.ToArray(), one.RangeEnd.ToArray(), [.. one.Start.Span, 0] })
+            .Append(s_last);
         var keys = borders.Where(key => Has(wanted, key)).Append(wanted.Start.ToArray());
         new KeyRights(granted).Include(wanted).ShouldBe(keys.All(key => granted.Any(one => Has(one, key))));
     }

@@ -13,7 +13,8 @@ public sealed class CertificateFileTests : IDisposable
     private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ours", s_now.AddDays(-1), s_now.AddDays(1));
     private readonly X509Certificate2 _certificate;
 
-    public CertificateFileTests() => _certificate = _authority.IssueForNode("n1", ["127.0.0.1", "localhost"], s_now.AddHours(-1), s_now.AddHours(1));
+    public CertificateFileTests() =>
+        _certificate = _authority.IssueForNode("n1", ["127.0.0.1", "localhost"], s_now.AddHours(-1), s_now.AddHours(1));
 
     public void Dispose()
     {
@@ -31,7 +32,7 @@ public sealed class CertificateFileTests : IDisposable
     }
 
     [Fact]
-    public void One_PEM_file_can_have_the_certificate_its_key_and_its_authorities()
+    public void One_PEM_file_can_contain_the_certificate_its_key_and_its_chain()
     {
         var path = Write("a.pem", $"{_certificate.ExportCertificatePem()}\n{_authority.Certificate.ExportCertificatePem()}\n{KeyPem()}");
         var own = CertificateFile.ReadOwn(path, keyPath: "", password: "");
@@ -43,7 +44,8 @@ public sealed class CertificateFileTests : IDisposable
     public void A_key_can_be_encrypted()
     {
         using var key = _certificate.GetECDsaPrivateKey()!;
-        var (certificate, keyFile) = (Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", key.ExportEncryptedPkcs8PrivateKeyPem("secret", s_encryption)));
+        var certificate = Write("a.crt", _certificate.ExportCertificatePem());
+        var keyFile = Write("a.key", key.ExportEncryptedPkcs8PrivateKeyPem("secret", s_encryption));
         CertificateFile.ReadOwn(certificate, keyFile, "secret").TargetCertificate.HasPrivateKey.ShouldBeTrue();
         Should.Throw<CryptographicException>(() => CertificateFile.ReadOwn(certificate, keyFile, "wrong"));
         Should.Throw<CryptographicException>(() => CertificateFile.ReadOwn(certificate, keyFile, password: null));
@@ -55,14 +57,16 @@ public sealed class CertificateFileTests : IDisposable
         using var other = _authority.IssueForUser("alice", s_now.AddHours(-1), s_now.AddHours(1));
         using var key = other.GetECDsaPrivateKey()!;
         var (certificate, keyFile) = (Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", key.ExportPkcs8PrivateKeyPem()));
-        CertificateFile.IsUnreadable(Should.Throw<Exception>(() => CertificateFile.ReadOwn(certificate, keyFile, password: null))).ShouldBeTrue();
+        CertificateFile.IsUnreadable(Should.Throw<Exception>(() => CertificateFile.ReadOwn(certificate, keyFile, password: null)))
+            .ShouldBeTrue();
     }
 
     [Fact]
-    public void A_file_of_authorities_needs_at_least_one()
+    public void A_CA_file_must_contain_at_least_one_certificate()
     {
         using var other = DevelopmentAuthority.Create("theirs", s_now.AddDays(-1), s_now.AddDays(1));
-        CertificateFile.ReadAuthorities(Write("two.crt", $"{_authority.Certificate.ExportCertificatePem()}\n{other.Certificate.ExportCertificatePem()}")).Count.ShouldBe(2);
+        var bundle = Write("two.crt", $"{_authority.Certificate.ExportCertificatePem()}\n{other.Certificate.ExportCertificatePem()}");
+        CertificateFile.ReadAuthorities(bundle).Count.ShouldBe(2);
         Should.Throw<CryptographicException>(() => CertificateFile.ReadAuthorities(Write("none.crt", KeyPem())));
         Should.Throw<CryptographicException>(() => CertificateFile.ReadAuthorities(Write("text.crt", "hello")));
     }

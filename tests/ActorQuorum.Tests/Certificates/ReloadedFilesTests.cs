@@ -58,9 +58,9 @@ public sealed class ReloadedFilesTests : IDisposable
     }
 
     [SkippableFact]
-    public void A_change_behind_symbolic_links_is_noticed()
+    public void A_change_behind_symbolic_links_is_detected()
     {
-        Skip.If(OperatingSystem.IsWindows(), "On Windows, symbolic links need special rights.");
+        Skip.If(OperatingSystem.IsWindows(), "On Windows, symbolic links require elevated privileges.");
         foreach (var (version, text) in (ReadOnlySpan<(string, string)>)[("1", "old"), ("2", "newer")])
             File.WriteAllText(Path.Combine(_directory.CreateSubdirectory(version).FullName, "b.txt"), text);
 

@@ -40,7 +40,7 @@ public sealed class AutomaticCompactionTests
 
         _cluster.RunUntilConverged();
         var compacted = Compacted();
-        compacted.Length.ShouldBeInRange(5, 31, "each covers at least a tenth of the ten seconds");
+        compacted.Length.ShouldBeInRange(5, 31, "each compaction covers at least a tenth of the maximum age");
         compacted.ShouldBeInOrder(SortDirection.Ascending);
         compacted.ShouldBeUnique();
         foreach (var node in _cluster.Nodes) node.CompactedRevision.ShouldBe(compacted[^1]);
@@ -51,7 +51,7 @@ public sealed class AutomaticCompactionTests
         for (var i = 0; i < 2 * seconds; i++)
         {
             var put = _cluster.Put(_cluster.Leader!, "key", $"{i}");
-            _cluster.RunUntil(() => put.IsEnded, "the write ends");
+            _cluster.RunUntil(() => put.IsEnded, "the write completes");
             _cluster.RunFor(TimeSpan.FromSeconds(0.5));
         }
     }

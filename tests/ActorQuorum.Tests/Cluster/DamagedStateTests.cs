@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;
 
-/// <summary>Memory errors change the state of members, in virtual time.</summary>
+/// <summary>Simulates memory errors that corrupt a member's state.</summary>
 public sealed class DamagedStateTests
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(20);
@@ -15,14 +15,14 @@ public sealed class DamagedStateTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_member_with_a_flipped_bit_gets_the_state_of_the_others(bool isLeader)
+    public void A_member_with_a_flipped_bit_is_repaired_from_the_healthy_members(bool isLeader)
     {
         Fill();
         var damaged = _cluster.Nodes.First(node => node == _cluster.Leader == isLeader);
         _cluster.FlipBit(damaged, "k7");
         damaged.Content["k7"].ShouldNotBe("value");
 
-        _cluster.RunUntil(() => _cluster.Reached.Repairs == 1, "the damage is found", 2 * s_interval.TotalSeconds);
+        _cluster.RunUntil(() => _cluster.Reached.Repairs == 1, "the damage is detected", 2 * s_interval.TotalSeconds);
         _cluster.RunFor(s_interval);
         _cluster.RunUntilConverged();
         foreach (var node in _cluster.Nodes)
@@ -72,7 +72,7 @@ public sealed class DamagedStateTests
 
     [Fact]
     [Trait("Issue", "15.7")]
-    public void A_member_keeps_its_state_if_another_voter_has_died_since_the_check()
+    public void A_member_keeps_its_state_if_another_voter_has_crashed_since_the_check()
     {
         _cluster = Start(5);
         Fill();
@@ -109,7 +109,7 @@ public sealed class DamagedStateTests
         Error(put).ShouldBeNull();
         put.Result!.Error.ShouldBe("etcdserver: corrupt cluster");
 
-        // Deletes are still possible. This one removes the difference.
+        // Deletes are still allowed. Deleting the damaged keys and compacting makes the states equal again.
         Error(_cluster.Delete(_cluster.Leader!, "k1")).ShouldBeNull();
         Error(_cluster.Delete(_cluster.Leader!, "k2")).ShouldBeNull();
         Error(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
@@ -145,7 +145,7 @@ public sealed class DamagedStateTests
         Error(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
         var former = _cluster.Leader;
         _cluster.HandOver(former!);
-        _cluster.RunUntil(() => _cluster.Leader is { } leader && leader != former, "another node leads");
+        _cluster.RunUntil(() => _cluster.Leader is { } leader && leader != former, "another node becomes leader");
         _cluster.RunFor(s_interval / 4);
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBeEmpty();
     }
@@ -165,7 +165,8 @@ public sealed class DamagedStateTests
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBeEmpty();
     }
 
-    private static SimulatedCluster Start(int nodes) => new(nodes, seed: 23, node => node with { Log = node.Log with { CheckInterval = s_interval } });
+    private static SimulatedCluster Start(int nodes) =>
+        new(nodes, seed: 23, node => node with { Log = node.Log with { CheckInterval = s_interval } });
 
     private void Fill()
     {
@@ -176,7 +177,7 @@ public sealed class DamagedStateTests
 
     private QuorumError? Error(SimulatedRequest request)
     {
-        _cluster.RunUntil(() => request.IsEnded, "the request ends");
+        _cluster.RunUntil(() => request.IsEnded, "the request completes");
         return request.Error;
     }
 }

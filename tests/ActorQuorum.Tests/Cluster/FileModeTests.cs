@@ -6,7 +6,7 @@ using ActorQuorum.Tests.Hosting;
 
 namespace ActorQuorum.Tests.Cluster;
 
-/// <summary>Other users of the machine can neither read the data of a node nor lock its lock file.</summary>
+/// <summary>Other users on the machine can neither read a node's data nor acquire its lock file.</summary>
 [UnsupportedOSPlatform("windows")]
 public sealed partial class FileModeTests : IDisposable
 {

@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.Cluster;
 public sealed class PartitionTests
 {
     [Fact]
-    public void An_isolated_leader_is_replaced_and_follows_after_its_return()
+    public void An_isolated_leader_is_replaced_and_rejoins_as_a_follower()
     {
         var cluster = new SimulatedCluster(3, seed: 1);
         var former = cluster.RunUntilLeader();

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Tests.Cluster;
 
-/// <summary>Nodes in this process with real sockets and disks.</summary>
+/// <summary>Runs in-process nodes with real sockets and disks.</summary>
 public sealed class QuorumNodeTests : IAsyncLifetime
 {
     private readonly string _directory = Path.Combine(AppContext.BaseDirectory, "nodes", Guid.NewGuid().ToString("n"));
@@ -34,7 +34,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_restarted_cluster_has_its_data()
+    public async Task A_restarted_cluster_keeps_its_data()
     {
         var members = Members(3);
         var nodes = await StartCluster(members);
@@ -76,12 +76,14 @@ public sealed class QuorumNodeTests : IAsyncLifetime
             seen.LastTerm.ShouldBe(seen.Status.Term);
             seen.Status.AppliedIndex.ShouldBeInRange(2, seen.Status.CommitIndex);
             seen.DurableIndex.ShouldBeInRange(seen.Status.AppliedIndex, seen.Status.LastIndex);
-            seen.Followers.Select(follower => follower.Id).Order().ShouldBe(nodes.Where(node => node != leader).Select(node => node.Status.Self.Id).Order());
+            seen.Followers.Select(follower => follower.Id).Order()
+                .ShouldBe(nodes.Where(node => node != leader).Select(node => node.Status.Self.Id).Order());
             seen.Followers.Count(follower => follower.MatchIndex >= seen.Status.CommitIndex).ShouldBePositive();
             seen.Peers.Count.ShouldBe(2);
             seen.Queues.Select(queue => queue.Name).ShouldBe(
             [
-                "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots", "requests pending", "requests leaderless",
+                "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots",
+                "requests pending", "requests leaderless",
                 "disk gathering", "disk writing", "reads behind apply",
             ]);
 
@@ -134,7 +136,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_leader_a_request_ends_at_its_deadline()
+    public async Task Without_a_leader_a_request_fails_at_its_deadline()
     {
         var members = Members(3);
         var alone = await Start(members[0], members, new() { RequestTimeout = TimeSpan.FromMilliseconds(200) });
@@ -151,7 +153,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_busy_peer_port_is_named_and_the_data_directory_is_released()
+    public async Task A_peer_port_in_use_is_reported_and_the_data_directory_is_released()
     {
         var members = Members(1);
         using var other = new TcpListener(IPEndPoint.Parse(members[0].Peer));
@@ -200,7 +202,8 @@ public sealed class QuorumNodeTests : IAsyncLifetime
 
     private static Task<NodeInspection> InspectAsync(QuorumNode node) => Retry.WhileAsync(() => node.InspectAsync(), QuorumError.TimedOut);
 
-    private static MemberOptions[] Members(int count) => [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
+    private static MemberOptions[] Members(int count) =>
+        [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
 
     private Task<QuorumNode[]> StartCluster(int count) => StartCluster(Members(count));
 

@@ -27,7 +27,7 @@ public sealed class QuotaTests
         while (Put($"k{keys}") is null) keys++;
         (keys * s_value.Length).ShouldBeInRange(QuotaBytes * 9 / 10, QuotaBytes);
 
-        // The alarm takes some entries.
+        // Raising the alarm appends entries, so wait for it before counting them.
         _cluster.RunFor(TimeSpan.FromSeconds(5));
         var entries = _cluster.Committed;
         for (var i = 0; i < 10; i++) Put("another").ShouldBe(QuorumError.NoSpace);
@@ -56,7 +56,10 @@ public sealed class QuotaTests
     [Fact]
     public void A_follower_with_less_memory_stops_puts_at_its_quota()
     {
-        var cluster = new SimulatedCluster(3, seed: 21, node => node with { Log = node.Log with { QuotaBytes = node.Name == "n1" ? QuotaBytes : 100 * QuotaBytes } });
+        var cluster = new SimulatedCluster(3, seed: 21, node => node with
+        {
+            Log = node.Log with { QuotaBytes = node.Name == "n1" ? QuotaBytes : 100 * QuotaBytes },
+        });
         var leader = cluster.RunUntilLeader();
         leader.ShouldNotBe(cluster["n1"]);
         SimulatedRequest put;
@@ -64,7 +67,7 @@ public sealed class QuotaTests
         do
         {
             put = cluster.Put(leader, "key", s_value);
-            cluster.RunUntil(() => put.IsEnded, "the request ends");
+            cluster.RunUntil(() => put.IsEnded, "the request completes");
             cluster.RunFor(TimeSpan.FromSeconds(0.1));
         }
         while (put.Error is null && ++writes < 1_000);
@@ -77,7 +80,7 @@ public sealed class QuotaTests
 
     private QuorumError? Ended(SimulatedRequest request)
     {
-        _cluster.RunUntil(() => request.IsEnded, "the request ends");
+        _cluster.RunUntil(() => request.IsEnded, "the request completes");
         return request.Error;
     }
 }

@@ -25,9 +25,8 @@ public sealed class SimulatedClusterTests
     }
 
     /// <summary>
-    /// Seed 1 found this bug: the leader took a follower's first answer for the answer of an empty data directory, and skipped entries that
-    /// it had
-    /// appended in the meantime.
+    /// Regression test for a bug found with seed 1: the leader mistook a follower's first reply for a sign of an empty data
+    /// directory, and skipped the entries that it had appended in the meantime.
     /// </summary>
     [Fact]
     public void A_follower_gets_all_entries_when_its_first_answer_is_late()
@@ -54,7 +53,7 @@ public sealed class SimulatedClusterTests
 
     [Fact]
     [Trait("Row", "RN-3")]
-    public void A_follower_forwards_requests_and_returns_the_answers_of_the_leader()
+    public void A_follower_forwards_requests_to_the_leader_and_relays_the_answers()
     {
         var cluster = new SimulatedCluster(3, seed: 2);
         var leader = cluster.RunUntilLeader();
@@ -99,7 +98,7 @@ public sealed class SimulatedClusterTests
         var read = cluster.Get(old, "a", timeoutSeconds: 2);
         cluster.RunUntil(() => cluster.Leader is { } leader && leader != old, "the majority elects another leader");
         Write(cluster.Leader!, cluster, "a", "new");
-        cluster.RunUntil(() => read.IsEnded, "the read ends");
+        cluster.RunUntil(() => read.IsEnded, "the read completes");
         read.Result.ShouldBeNull();
         old.Core.Role.ShouldNotBe(Role.Leader);
         cluster.Heal();
@@ -132,9 +131,9 @@ public sealed class SimulatedClusterTests
         var others = cluster.Nodes.Where(node => node != old && node != companion).Select(node => node.Name).ToArray();
         cluster.Partition([old.Name, companion.Name], others);
         var lost = cluster.Put(old, "a", "minority", timeoutSeconds: 3);
-        cluster.RunUntil(() => cluster.Leader is { } leader && others.Contains(leader.Name), "the majority side leads");
+        cluster.RunUntil(() => cluster.Leader is { } leader && others.Contains(leader.Name), "the majority elects a leader");
         Write(cluster.Leader!, cluster, "a", "majority");
-        cluster.RunUntil(() => lost.IsEnded, "the write ends");
+        cluster.RunUntil(() => lost.IsEnded, "the write completes");
         lost.Error.ShouldBe(QuorumError.OutcomeUnknown);
         cluster.Heal();
         cluster.RunUntilConverged();
@@ -151,7 +150,7 @@ public sealed class SimulatedClusterTests
         foreach (var node in cluster.Nodes.Where(node => node != last)) cluster.Crash(node);
         cluster.RunFor(2 * Second);
         var put = cluster.Put(last, "a", "1", timeoutSeconds: 1);
-        cluster.RunUntil(() => put.IsEnded, "the write ends");
+        cluster.RunUntil(() => put.IsEnded, "the write completes");
         put.Error.ShouldBe(QuorumError.NoLeader);
     }
 
@@ -165,12 +164,12 @@ public sealed class SimulatedClusterTests
         var put = cluster.Put(follower, "a", "1");
         cluster.RunFor(TimeSpan.FromMicroseconds(50));
         cluster.Crash(leader);
-        cluster.RunUntil(() => put.IsEnded, "the write ends");
+        cluster.RunUntil(() => put.IsEnded, "the write completes");
         put.Error.ShouldBe(QuorumError.OutcomeUnknown);
     }
 
     [Fact]
-    public void A_paused_follower_does_not_depose_the_leader_when_it_continues()
+    public void A_paused_follower_does_not_depose_the_leader_when_it_resumes()
     {
         var cluster = new SimulatedCluster(3, seed: 10);
         var leader = cluster.RunUntilLeader();
@@ -217,7 +216,7 @@ public sealed class SimulatedClusterTests
         cluster.Heal();
         cluster.Restart(wiped);
         cluster.RunFor(10 * Second);
-        cluster.Leader.ShouldBeNull("the member with the lost disk has no vote, so the outdated one cannot lead");
+        cluster.Leader.ShouldBeNull("the wiped member cannot vote, so the stale member cannot be elected");
         cluster.Restart(holder);
         Read(cluster.RunUntilLeader(), cluster, "a").ShouldBe("1");
         cluster.RunUntil(() => wiped.Core.CanVote, "the others have accepted the new disk");
@@ -246,7 +245,7 @@ public sealed class SimulatedClusterTests
         cluster.Restart(restarted);
         restarted.Core.CanVote.ShouldBeFalse();
         restarted.Core.Log.LastIndex.ShouldBe(0);
-        cluster.RunUntil(() => restarted.Core.CanVote, "it has caught up");
+        cluster.RunUntil(() => restarted.Core.CanVote, "the node has caught up");
         cluster.RunUntilConverged();
         restarted.Content["a"].ShouldBe("1");
     }
@@ -261,7 +260,7 @@ public sealed class SimulatedClusterTests
         using (var ballast = leader.Disk.Open("data/ballast", create: true)) ballast.Append(new byte[1 << 20]);
         Write(leader, cluster, "b", "the write that finds the disk nearly full");
         var refused = cluster.Put(leader, "c", "3");
-        cluster.RunUntil(() => refused.IsEnded, "the write ends");
+        cluster.RunUntil(() => refused.IsEnded, "the write completes");
         refused.Error.ShouldBe(QuorumError.NoSpace);
         Read(leader, cluster, "a").ShouldBe("1");
         leader.Disk.Delete("data/ballast");
@@ -311,7 +310,7 @@ public sealed class SimulatedClusterTests
         cluster.RunFor(2 * Second);
         var size = node.RecordedLog!.SizeBytes;
         cluster.RunFor(10 * Second);
-        node.RecordedLog.SizeBytes.ShouldBe(size, "an idle node writes one mark only");
+        node.RecordedLog.SizeBytes.ShouldBe(size, "an idle node writes the marker only once");
 
         cluster.Crash(node, mode);
         var (path, _) = node.Disk.FilesUnder(node.LogDirectory)[^1];
@@ -328,9 +327,9 @@ public sealed class SimulatedClusterTests
         cluster.RunUntilConverged();
         var before = cluster.Now;
         leader.Actors!.HandOver();
-        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another leads");
+        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another node becomes leader");
         (cluster.Now - before).ShouldBeLessThan(TimeSpan.FromMilliseconds(300), "less than any election timeout, in virtual time");
-        cluster.RunUntil(() => leader.Role == Role.Follower, "the old leader follows");
+        cluster.RunUntil(() => leader.Role == Role.Follower, "the old leader becomes a follower");
     }
 
     private static void Write(SimulatedNode node, SimulatedCluster cluster, string key, string value)

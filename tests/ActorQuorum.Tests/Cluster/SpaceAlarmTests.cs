@@ -9,7 +9,8 @@ public sealed class SpaceAlarmTests
     private const int ReserveBytes = 1 << 20;
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
 
-    private readonly SimulatedCluster _cluster = new(3, seed: 22, node => node with { Log = node.Log with { ReserveBytes = ReserveBytes } });
+    private readonly SimulatedCluster _cluster =
+        new(3, seed: 22, node => node with { Log = node.Log with { ReserveBytes = ReserveBytes } });
 
     [Fact]
     public void Followers_with_full_disks_stop_puts_but_not_deletes_and_compactions()
@@ -22,7 +23,8 @@ public sealed class SpaceAlarmTests
         _cluster.RunFor(4 * s_second);
 
         Put("refused").ShouldBe(QuorumError.NoSpace);
-        foreach (var node in _cluster.Nodes) node.Alarms.ShouldBe(followers.Select(follower => new ActiveAlarm(AlarmType.Nospace, follower.Id.Value)).Order());
+        foreach (var node in _cluster.Nodes)
+            node.Alarms.ShouldBe(followers.Select(follower => new ActiveAlarm(AlarmType.Nospace, follower.Id.Value)).Order());
         for (var i = 0; i < 5; i++) Ended(_cluster.Delete(leader, $"k{i}")).ShouldBeNull();
         Ended(_cluster.Compact(leader, leader.Revision)).ShouldBeNull();
 
@@ -33,7 +35,7 @@ public sealed class SpaceAlarmTests
     }
 
     [Fact]
-    public void A_member_that_was_stopped_without_space_does_not_stop_the_others()
+    public void The_alarm_of_a_crashed_member_does_not_keep_blocking_writes()
     {
         var leader = _cluster.RunUntilLeader();
         var follower = _cluster.Nodes.First(node => node != leader);
@@ -68,7 +70,7 @@ public sealed class SpaceAlarmTests
 
     private QuorumError? Ended(SimulatedRequest request)
     {
-        _cluster.RunUntil(() => request.IsEnded, "the request ends");
+        _cluster.RunUntil(() => request.IsEnded, "the request completes");
         return request.Error;
     }
 }

@@ -4,14 +4,14 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Tests.Configuration;
 
-/// <summary>Runs the cases with our reader. Other tests run them with Akka's readers.</summary>
+/// <summary>Runs the shared HOCON cases against our reader. Other tests run the same cases against Akka's readers.</summary>
 public sealed class HoconCaseTests
 {
     public static TheoryData<string> Titles => [.. HoconCases.All.Select(c => c.Title)];
 
     [Theory]
     [MemberData(nameof(Titles))]
-    public void A_text_has_the_meaning_that_the_specification_gives(string title)
+    public void Each_case_is_parsed_as_the_specification_requires(string title)
     {
         var hocon = HoconCases.All.Single(c => c.Title == title);
         if (hocon.Json is { } json) HoconComparison.ShouldBe(Read(hocon), json);

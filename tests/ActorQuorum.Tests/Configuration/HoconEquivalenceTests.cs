@@ -17,7 +17,7 @@ public sealed class HoconEquivalenceTests
 
     [Theory]
     [MemberData(nameof(Folders))]
-    public void All_files_of_a_folder_have_the_same_value(string folder)
+    public void All_files_in_a_folder_parse_to_the_same_value(string folder)
     {
         // The files are not part of this repository. Without them the test passes, because CI fails when tests are skipped.
         if (folder.Length == 0) return;

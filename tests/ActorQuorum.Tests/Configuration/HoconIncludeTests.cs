@@ -26,7 +26,7 @@ public sealed class HoconIncludeTests : IDisposable
     }
 
     [Fact]
-    public void A_name_without_extension_finds_conf_before_json()
+    public void A_name_without_an_extension_includes_both_files_and_conf_overrides_json()
     {
         _files.Write("x.json", """{"a": 1, "b": 1}""");
         _files.Write("x.conf", "b = 2");
@@ -43,13 +43,15 @@ public sealed class HoconIncludeTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_include_adds_nothing() => ShouldBe(ReadMain("include \"no.conf\"\ninclude file(\"no.conf\")\na = 1"), """{"a":1}""");
+    public void A_missing_include_adds_nothing() =>
+        ShouldBe(ReadMain("include \"no.conf\"\ninclude file(\"no.conf\")\na = 1"), """{"a":1}""");
 
     [Theory]
     [InlineData("required(\"no.conf\")")]
     [InlineData("required(file(\"no.conf\"))")]
     public void A_missing_required_include_is_an_error(string include) =>
-        FailsMain($"a = 1\ninclude {include}").Message.ShouldStartWith($"{_files.PathOf("main.conf")}:2: the required include 'no.conf' does not exist");
+        FailsMain($"a = 1\ninclude {include}")
+            .Message.ShouldStartWith($"{_files.PathOf("main.conf")}:2: the required include 'no.conf' does not exist");
 
     [Fact]
     public void An_error_in_an_included_file_names_that_file()
@@ -69,7 +71,8 @@ public sealed class HoconIncludeTests : IDisposable
     [InlineData("include file(\"x\"", "unknown form of include")]
     [InlineData("include \"x\" \"y\"", "unknown form of include")]
     [InlineData("a = [{ include \"x\" }]", "an include within an array is not supported")]
-    public void A_malformed_include_is_an_error(string text, string problem) => FailsMain(text).Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: {problem}");
+    public void A_malformed_include_is_an_error(string text, string problem) =>
+        FailsMain(text).Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: {problem}");
 
     [Fact]
     public void Files_that_include_each_other_are_an_error()
@@ -103,14 +106,16 @@ public sealed class HoconIncludeTests : IDisposable
     public void The_size_of_a_file_is_limited()
     {
         ShouldBe(ReadMain("a = 1" + new string(' ', (1 << 20) - 5)), """{"a":1}""");
-        FailsMain("a = 1" + new string(' ', 1 << 20)).Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: the file is larger than 1048576 bytes");
+        FailsMain("a = 1" + new string(' ', 1 << 20))
+            .Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: the file is larger than 1048576 bytes");
     }
 
     [Fact]
     public void Invalid_UTF8_is_an_error_with_its_line()
     {
         var path = _files.Write("x.conf", [.. "a = 1\nb = \""u8, 0xC3, 0x28, .. "\"\n"u8]);
-        Should.Throw<ConfigurationException>(() => HoconReader.ReadFile(path)).Message.ShouldStartWith($"{path}:2: byte 11 of the file is not valid UTF-8");
+        Should.Throw<ConfigurationException>(() => HoconReader.ReadFile(path))
+            .Message.ShouldStartWith($"{path}:2: byte 11 of the file is not valid UTF-8");
     }
 
     private JsonNode? ReadMain(string text) => ToJson(HoconReader.ReadFile(_files.Write("main.conf", text)));

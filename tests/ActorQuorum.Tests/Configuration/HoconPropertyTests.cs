@@ -11,11 +11,13 @@ public sealed class HoconPropertyTests
 {
     private static readonly JsonSerializerOptions[] Styles = [new(), new() { WriteIndented = true }];
 
-    /// <summary>Random combinations of these get past the lexer far more often than random bytes.</summary>
+    /// <summary>Random combinations of these tokens get past the lexer far more often than random bytes.</summary>
     private static readonly string[] Snippets =
     [
-        "{", "}", "[", "]", ",", "\n", ":", "=", "+=", "a", "b", "a.b", ".", " ", "1", "-1.5e3", "true", "null", "\"x\"", "\"\"\"", "\"", "\\", "\\u00",
-        "${a}", "${?b}", "${a.b}", "${", "include ", "include \"x\"", "required(", "file(", ")", "#", "//", "$", "+", "\u00e9", "\r", "\t", "\0", "\ud800",
+        "{", "}", "[", "]", ",", "\n", ":", "=", "+=", "a", "b", "a.b", ".", " ", "1", "-1.5e3", "true", "null",
+        "\"x\"", "\"\"\"", "\"", "\\", "\\u00",
+        "${a}", "${?b}", "${a.b}", "${", "include ", "include \"x\"", "required(", "file(", ")", "#", "//", "$", "+",
+        "\u00e9", "\r", "\t", "\0", "\ud800",
     ];
 
     [Fact]
@@ -30,7 +32,7 @@ public sealed class HoconPropertyTests
     }).QuickCheckThrowOnFailure();
 
     [Fact]
-    public void Root_braces_and_quotes_of_keys_are_optional() => Prop.ForAll(Objects(3).ToArbitrary(), written =>
+    public void Root_braces_and_quotes_around_keys_are_optional() => Prop.ForAll(Objects(3).ToArbitrary(), written =>
     {
         var hocon = string.Join('\n', written.Select(f => $"{Quoted(f.Key)} = {f.Value?.ToJsonString() ?? "null"}"));
         return JsonNode.DeepEquals(written, HoconComparison.ToJson(HoconReader.ReadText(hocon, "x.conf")));
@@ -77,7 +79,8 @@ public sealed class HoconPropertyTests
         }
     }
 
-    private static string Quoted(string key) => key.Length > 0 && key.All(char.IsAsciiLetter) && key != "include" ? key : JsonSerializer.Serialize(key);
+    private static string Quoted(string key) =>
+        key.Length > 0 && key.All(char.IsAsciiLetter) && key != "include" ? key : JsonSerializer.Serialize(key);
 
     private static Gen<JsonObject> Objects(int depth) =>
         from keys in Keys.ListOf()
@@ -87,7 +90,9 @@ public sealed class HoconPropertyTests
 
     private static Gen<string> Keys => Gen.OneOf(Gen.Elements("a", "b", "a.b", "include", "", "x y", "\u00fc"), Strings);
 
-    private static Gen<string> Strings => Gen.Elements("\"\\\n\t\u0001 ${a}#//:={}[],+.null true 12e5\u00e9\u2028\U0001F600".EnumerateRunes().Select(r => r.ToString()).ToArray())
+    private static Gen<string> Strings => Gen
+        .Elements("\"\\\n\t\u0001 ${a}#//:={}[],+.null true 12e5\u00e9\u2028\U0001F600"
+            .EnumerateRunes().Select(r => r.ToString()).ToArray())
         .ArrayOf().Select(string.Concat);
 
     private static Gen<JsonNode?> Values(int depth)
@@ -95,7 +100,8 @@ public sealed class HoconPropertyTests
         Gen<JsonNode?> simple = Gen.OneOf(
             Gen.Constant<JsonNode?>(null),
             Gen.Elements(true, false).Select(b => (JsonNode?)JsonValue.Create(b)),
-            Gen.Choose(int.MinValue, int.MaxValue).Select(n => JsonNode.Parse(n.ToString(System.Globalization.CultureInfo.InvariantCulture))),
+            Gen.Choose(int.MinValue, int.MaxValue)
+                .Select(n => JsonNode.Parse(n.ToString(System.Globalization.CultureInfo.InvariantCulture))),
             Gen.Elements("0.5", "-1e10", "1E-7", "123456789012345678901234567890").Select(n => JsonNode.Parse(n)),
             Strings.Select(s => (JsonNode?)JsonValue.Create(s)));
         if (depth <= 0) return simple;

@@ -14,7 +14,10 @@ public sealed class HoconProviderTests : IDisposable
     {
         var read = Build("a.b = 1.50\nc = [x, { d = true }, [y]]\ne = null\nf = []\ng = {}\nh = ${a.b} z");
         read.AsEnumerable().Where(e => e.Value is not null).ToDictionary(e => e.Key, e => e.Value).ShouldBe(
-            new Dictionary<string, string?> { ["a:b"] = "1.50", ["c:0"] = "x", ["c:1:d"] = "true", ["c:2:0"] = "y", ["f"] = "", ["h"] = "1.50 z" },
+            new Dictionary<string, string?>
+            {
+                ["a:b"] = "1.50", ["c:0"] = "x", ["c:1:d"] = "true", ["c:2:0"] = "y", ["f"] = "", ["h"] = "1.50 z",
+            },
             ignoreOrder: true);
         read.GetSection("e").Exists().ShouldBeFalse();
     }
@@ -22,10 +25,11 @@ public sealed class HoconProviderTests : IDisposable
     [Fact]
     public void A_later_source_overrides_the_file() =>
         new ConfigurationBuilder().AddHoconFile(_files.Write("x.conf", "a { b = 1, c = 2 }"))
-            .AddInMemoryCollection([KeyValuePair.Create("A:B", (string?)"3")]).Build().GetSection("a").GetChildren().Select(c => c.Value).ShouldBe(["3", "2"]);
+            .AddInMemoryCollection([KeyValuePair.Create("A:B", (string?)"3")]).Build()
+            .GetSection("a").GetChildren().Select(c => c.Value).ShouldBe(["3", "2"]);
 
     [Fact]
-    public void Keys_that_differ_in_letter_case_only_are_an_error()
+    public void Keys_that_differ_only_in_case_are_an_error()
     {
         var error = Should.Throw<ConfigurationException>(() => Build("a.b = 1\nA { B = 2 }"));
         error.Message.ShouldStartWith($"{_files.PathOf("x.conf")}:2: the key 'A:B' is also at {_files.PathOf("x.conf")}:1");

@@ -14,7 +14,10 @@ public sealed class HoconSubstitutionTests
 
     [Fact]
     public void A_missing_value_comes_from_the_environment() =>
-        ShouldBe(Read("a = ${HOST}\":1\", b = ${?EMPTY}, HERE = 2, c = ${HERE}, NUL = null, d = ${NUL}", ("HOST", "h"), ("EMPTY", ""), ("HERE", "no"), ("NUL", "no")),
+        ShouldBe(
+            Read(
+                "a = ${HOST}\":1\", b = ${?EMPTY}, HERE = 2, c = ${HERE}, NUL = null, d = ${NUL}",
+                ("HOST", "h"), ("EMPTY", ""), ("HERE", "no"), ("NUL", "no")),
             """{"a":"h:1","b":"","HERE":2,"c":2,"NUL":null,"d":null}""");
 
     [Fact]
@@ -36,12 +39,15 @@ public sealed class HoconSubstitutionTests
     }
 
     [Fact]
-    public void Appending_to_a_value_that_is_not_an_array_is_an_error() => Fails("a = 1\na += 2").Message.ShouldStartWith("test.conf:2: strings, arrays and objects");
+    public void Appending_to_a_value_that_is_not_an_array_is_an_error() =>
+        Fails("a = 1\na += 2").Message.ShouldStartWith("test.conf:2: strings, arrays and objects");
 
     [Theory]
     [InlineData("\na = ${a}", "test.conf:2: substitution cycle: ${a} (test.conf:2)")]
     [InlineData("a = ${b}\nb = ${a}", "substitution cycle: ${b} (test.conf:1) → ${a} (test.conf:2); give one of them a value of its own")]
-    [InlineData("a = ${b}x\nb = ${c.d}\nc { d = ${a} }", "substitution cycle: ${b} (test.conf:1) → ${c.d} (test.conf:2) → ${a} (test.conf:3)")]
+    [InlineData(
+        "a = ${b}x\nb = ${c.d}\nc { d = ${a} }",
+        "substitution cycle: ${b} (test.conf:1) → ${c.d} (test.conf:2) → ${a} (test.conf:3)")]
     [InlineData("a = { b = ${a} }", "substitution cycle: ${a} refers to a value that contains it")]
     [InlineData("a = [ ${a} ]", "substitution cycle: ${a} refers to a value that contains it")]
     [InlineData("a { x = ${b} }\nb { y = ${a} }", "refers to a value that contains it")]
@@ -59,7 +65,8 @@ public sealed class HoconSubstitutionTests
 
     [Fact]
     public void The_number_of_successive_appends_is_limited() =>
-        Fails(string.Join('\n', Enumerable.Repeat("a += 1", 5000))).Message.ShouldContain("a chain of substitutions has more than 512 steps");
+        Fails(string.Join('\n', Enumerable.Repeat("a += 1", 5000)))
+            .Message.ShouldContain("a chain of substitutions has more than 512 steps");
 
     [Theory]
     [InlineData("a text of some length", "${a#}${a#}", "concatenated strings exceed")]

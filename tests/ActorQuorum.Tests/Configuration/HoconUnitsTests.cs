@@ -18,7 +18,7 @@ public sealed class HoconUnitsTests
     [InlineData("1 hour", TimeSpan.TicksPerHour)]
     [InlineData("1d", TimeSpan.TicksPerDay)]
     [InlineData("-1s", -TimeSpan.TicksPerSecond)]
-    public void A_duration_without_a_unit_is_in_milliseconds(string text, long ticks)
+    public void A_duration_is_parsed_with_its_unit_and_defaults_to_milliseconds(string text, long ticks)
     {
         HoconUnits.TryParseDuration(text, out var duration).ShouldBeTrue();
         duration.Ticks.ShouldBe(ticks);

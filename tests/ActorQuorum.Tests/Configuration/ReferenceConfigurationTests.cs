@@ -4,7 +4,8 @@ namespace ActorQuorum.Tests.Configuration;
 
 public sealed class ReferenceConfigurationTests
 {
-    private static readonly string[] Minimal = ["actorquorum { node.name = n1, cluster { id = c, members { n1 { peer = \"h:1\", client = \"h:2\" } } } }"];
+    private static readonly string[] Minimal =
+        ["actorquorum { node.name = n1, cluster { id = c, members { n1 { peer = \"h:1\", client = \"h:2\" } } } }"];
 
     [Fact]
     public void The_options_have_the_defaults_of_reference_conf()

@@ -6,7 +6,11 @@ namespace ActorQuorum.Tests.Configuration;
 public sealed class ShippedFilesTests
 {
     private static readonly MemberOptions[] Members =
-        [new("n1", "127.0.0.1:7101", "127.0.0.1:2391"), new("n2", "127.0.0.1:7102", "127.0.0.1:2392"), new("n3", "127.0.0.1:7103", "127.0.0.1:2393")];
+    [
+        new("n1", "127.0.0.1:7101", "127.0.0.1:2391"),
+        new("n2", "127.0.0.1:7102", "127.0.0.1:2392"),
+        new("n3", "127.0.0.1:7103", "127.0.0.1:2393"),
+    ];
 
     [Theory]
     [InlineData("n1")]
@@ -27,7 +31,8 @@ public sealed class ShippedFilesTests
 
     private static void Check(NodeOptions options, string name)
     {
-        (options.Name, options.DataDirectory, options.ClusterName, options.Storage).ShouldBe((name, $"data/{name}", "local", StorageKind.Disk));
+        (options.Name, options.DataDirectory, options.ClusterName, options.Storage)
+            .ShouldBe((name, $"data/{name}", "local", StorageKind.Disk));
         options.Members.ShouldBe(Members);
         options.Election.ShouldBe(new ElectionOptions());
     }

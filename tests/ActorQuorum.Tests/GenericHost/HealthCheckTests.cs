@@ -20,16 +20,19 @@ public sealed class HealthCheckTests
         QuorumNode[] nodes = [.. programs.Select(program => program.GetRequiredService<QuorumNode>())];
         await Leadership.CheckAsync(nodes, async leader =>
         {
-            // A check takes a second at most, and a busy machine can need more.
+            // Retry, because a check times out after one second and a busy machine can take longer.
             HealthReport[] reports = [];
             await Eventually.ShouldBeAsync(
-                async () => (reports = await Task.WhenAll(programs.Select(CheckAsync))).All(report => report.Entries["actorquorum"].Status == HealthStatus.Healthy),
+                async () => (reports = await Task.WhenAll(programs.Select(CheckAsync)))
+                    .All(report => report.Entries["actorquorum"].Status == HealthStatus.Healthy),
                 "all nodes are ready");
-            reports.Select(report => report.Entries["actorquorum-leader"].Status == HealthStatus.Healthy).ShouldBe(nodes.Select(node => node == leader));
-            reports[Array.FindIndex(nodes, node => node != leader)].Entries["actorquorum-leader"].Description.ShouldBe($"The leader is {leader.Status.Self.Name}.");
+            reports.Select(report => report.Entries["actorquorum-leader"].Status == HealthStatus.Healthy)
+                .ShouldBe(nodes.Select(node => node == leader));
+            reports[Array.FindIndex(nodes, node => node != leader)].Entries["actorquorum-leader"].Description
+                .ShouldBe($"The leader is {leader.Status.Self.Name}.");
         });
 
-        // One of three has no quorum.
+        // One node out of three is not a quorum.
         var leader = await cluster.LeaderAsync(nodes);
         foreach (var node in nodes.Where(node => node != leader)) await node.StopAsync();
         await Eventually.ShouldBeAsync(() => !leader.IsLeader, "the leader steps down");
@@ -39,5 +42,6 @@ public sealed class HealthCheckTests
         foreach (var program in programs) await program.DisposeAsync();
     }
 
-    private static Task<HealthReport> CheckAsync(IServiceProvider program) => program.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
+    private static Task<HealthReport> CheckAsync(IServiceProvider program) =>
+        program.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
 }

@@ -12,26 +12,26 @@ namespace ActorQuorum.Tests.GenericHost;
 public sealed class LeaderServiceTests
 {
     [Fact]
-    public async Task A_service_runs_on_the_leader_and_ends_before_it_starts_on_the_next_one()
+    public async Task A_service_runs_on_the_leader_and_stops_before_it_starts_on_the_next_leader()
     {
-        // The first leader has two election timeouts to end its work before the next one begins.
+        // The first leader has two election timeouts to stop the service before the next leader starts it.
         await using var cluster = new OwnCluster(3) { ElectionTimeout = TimeSpan.FromSeconds(1.5) };
         var events = new ConcurrentQueue<string>();
         var hosts = new List<IHost>();
         foreach (var name in new[] { "n1", "n2", "n3" })
             hosts.Add(await StartAsync(cluster.Options(name), services => services.AddSingleton(events).AddLeaderHostedService<Worker>()));
         QuorumNode[] nodes = [.. hosts.Select(host => host.Services.GetRequiredService<QuorumNode>())];
-        await Eventually.ShouldBeAsync(() => !events.IsEmpty, "it runs somewhere");
+        await Eventually.ShouldBeAsync(() => !events.IsEmpty, "the service runs on some node");
         var first = NodeOf(events.First());
 
-        // The first leader still works when it loses its connections.
+        // Isolate the first leader while its service is still running.
         foreach (var other in nodes.Where(node => node != first))
         {
             cluster.Network.Cut(first, other);
             cluster.Network.Cut(other, first);
         }
 
-        await Eventually.ShouldBeAsync(() => events.Count >= 3, "it runs on another node");
+        await Eventually.ShouldBeAsync(() => events.Count >= 3, "the service runs on another node");
         var second = NodeOf(events.ElementAt(2));
         var (name1, name2) = (first.Status.Self.Name, second.Status.Self.Name);
         events.Take(2).Select(text => text.Split(' ')[..2]).ShouldBe([["start", name1], ["end", name1]]);
@@ -43,18 +43,23 @@ public sealed class LeaderServiceTests
     }
 
     [Fact]
-    public async Task A_service_that_fails_is_logged_and_starts_again_after_a_growing_pause()
+    public async Task A_failing_service_is_logged_and_restarted_with_backoff()
     {
         await using var cluster = new OwnCluster(1);
-        var (time, log, runs) = (new ManualTime(), new RecordingLoggers(), new Runs { Work = _ => throw new TimeoutException("no database") });
+        var (time, log) = (new ManualTime(), new RecordingLoggers());
+        var runs = new Runs { Work = _ => throw new TimeoutException("no database") };
         using var host = await StartAsync(
-            cluster.Options("n1"), services => services.AddSingleton<TimeProvider>(time).AddSingleton(runs).AddLeaderHostedService<Scripted>(), log);
+            cluster.Options("n1"),
+            services => services.AddSingleton<TimeProvider>(time).AddSingleton(runs).AddLeaderHostedService<Scripted>(),
+            log);
         for (var (i, seconds) = (1, 1); seconds < 60; i++, seconds = Math.Min(60, seconds * 2))
         {
-            await Eventually.ShouldBeAsync(() => log.Lines.Count(line => line.Contains("TimeoutException", StringComparison.Ordinal)) == i, $"run {i} is reported");
+            await Eventually.ShouldBeAsync(
+                () => log.Lines.Count(line => line.Contains("TimeoutException", StringComparison.Ordinal)) == i,
+                $"run {i} is reported");
             log.Lines.Last(line => line.Contains("TimeoutException", StringComparison.Ordinal))
-                .ShouldStartWith($"Error: Scripted failed, and starts again in {seconds} s System.TimeoutException: no database");
-            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(TimeSpan.FromSeconds(seconds)), $"it waits {seconds} s");
+                .ShouldStartWith($"Error: Scripted failed and will restart in {seconds} s System.TimeoutException: no database");
+            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(TimeSpan.FromSeconds(seconds)), $"the backoff is {seconds} s");
             runs.Count.ShouldBe(i);
             time.Advance(TimeSpan.FromSeconds(seconds));
         }
@@ -69,23 +74,28 @@ public sealed class LeaderServiceTests
         var release = new TaskCompletionSource();
         var (time, log, runs) = (new ManualTime(), new RecordingLoggers(), new Runs { Work = _ => release.Task });
         using var host = await StartAsync(
-            cluster.Options("n1"), services => services.AddSingleton<TimeProvider>(time).AddSingleton(runs).AddLeaderHostedService<Scripted>(), log);
+            cluster.Options("n1"),
+            services => services.AddSingleton<TimeProvider>(time).AddSingleton(runs).AddLeaderHostedService<Scripted>(),
+            log);
         var node = host.Services.GetRequiredService<QuorumNode>();
-        await Eventually.ShouldBeAsync(() => runs.Count == 1, "it runs");
+        await Eventually.ShouldBeAsync(() => runs.Count == 1, "the service runs");
 
-        // The node restarts, and leads again in a later term.
+        // The node restarts and becomes leader again in a later term.
         var term = node.Status.Term;
         await node.SoloAsync().InTime();
-        await Eventually.ShouldBeAsync(() => time.Waiting.Contains(TimeSpan.FromSeconds(5)) && node.IsLeader && node.Status.Term > term, "it leads again");
+        await Eventually.ShouldBeAsync(
+            () => time.Waiting.Contains(TimeSpan.FromSeconds(5)) && node.IsLeader && node.Status.Term > term,
+            "the node is the leader again");
         time.Advance(TimeSpan.FromSeconds(5));
-        await Eventually.ShouldBeAsync(() => log.Has("Warning: Scripted still runs 5 s after its cancellation"), "it is reported");
+        await Eventually.ShouldBeAsync(
+            () => log.Has("Warning: Scripted is still running 5 s after its cancellation"), "a warning is logged");
 
-        // Each of these writes takes longer than a start.
+        // Give a second instance time to start. Each write takes longer than starting the service.
         for (var i = 0; i < 20; i++) await node.Store.PutAsync("k", "v").InTime();
         runs.Count.ShouldBe(1);
 
         release.SetResult();
-        await Eventually.ShouldBeAsync(() => runs.Count == 2, "it starts again after it has ended");
+        await Eventually.ShouldBeAsync(() => runs.Count == 2, "the service restarts after the first run completes");
         await host.StopAsync().InTime();
     }
 
@@ -95,37 +105,40 @@ public sealed class LeaderServiceTests
         await using var cluster = new DiskCluster(1);
         var release = new TaskCompletionSource();
         var (log, runs) = (new RecordingLoggers(), new Runs { Work = _ => release.Task });
-        using var host = await StartAsync(cluster.Options("n1"), services => services.AddSingleton(runs).AddLeaderHostedService<Unstoppable>(), log);
+        using var host = await StartAsync(
+            cluster.Options("n1"), services => services.AddSingleton(runs).AddLeaderHostedService<Unstoppable>(), log);
         var node = host.Services.GetRequiredService<QuorumNode>();
-        await Eventually.ShouldBeAsync(() => runs.Count == 1, "it runs");
+        await Eventually.ShouldBeAsync(() => runs.Count == 1, "the service runs");
 
         var term = node.Status.Term;
         await node.SoloAsync().InTime();
-        await Eventually.ShouldBeAsync(() => node.IsLeader && node.Status.Term > term, "it leads again");
+        await Eventually.ShouldBeAsync(() => node.IsLeader && node.Status.Term > term, "the node is the leader again");
 
-        // Each of these writes takes longer than a start.
+        // Give a second instance time to start. Each write takes longer than starting the service.
         for (var i = 0; i < 20; i++) await node.Store.PutAsync("k", "v").InTime();
         runs.Count.ShouldBe(1);
 
         release.SetResult();
-        await Eventually.ShouldBeAsync(() => runs.Count > 1, "it starts again after it has ended");
-        log.Has("Error: Unstoppable failed while it stopped").ShouldBeTrue();
+        await Eventually.ShouldBeAsync(() => runs.Count > 1, "the service restarts after the first run completes");
+        log.Has("Error: Unstoppable failed while stopping").ShouldBeTrue();
         await host.StopAsync().InTime();
     }
 
     [Fact]
-    public async Task The_work_of_a_service_that_fails_to_start_has_ended_before_its_scope_is_disposed()
+    public async Task A_service_that_fails_to_start_finishes_its_work_before_its_scope_is_disposed()
     {
         await using var cluster = new OwnCluster(1);
         var events = new ConcurrentQueue<string>();
-        using var host = await StartAsync(cluster.Options("n1"), services => services.AddSingleton(events).AddScoped<Connection>().AddLeaderHostedService<HalfStarted>());
+        using var host = await StartAsync(
+            cluster.Options("n1"),
+            services => services.AddSingleton(events).AddScoped<Connection>().AddLeaderHostedService<HalfStarted>());
         await Eventually.ShouldBeAsync(() => events.Count >= 3, "the first start has failed");
         events.Take(3).ShouldBe(["start", "end", "dispose"]);
         await host.StopAsync().InTime();
     }
 
     [Fact]
-    public async Task Each_start_gets_new_scoped_services_and_they_get_the_term_too()
+    public async Task Each_run_gets_a_new_scope_whose_services_can_inject_the_term()
     {
         await using var cluster = new OwnCluster(1);
         var seen = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -133,17 +146,19 @@ public sealed class LeaderServiceTests
             .AddSingleton(seen).AddScoped<Repository>().AddLeaderHostedService<WithRepository>());
         (await seen.Task.InTime()).ShouldBe(host.Services.GetRequiredService<QuorumNode>().Status.Term);
         using var scope = host.Services.CreateScope();
-        Should.Throw<InvalidOperationException>(scope.ServiceProvider.GetRequiredService<Repository>).Message.ShouldContain("AddLeaderHostedService");
+        Should.Throw<InvalidOperationException>(scope.ServiceProvider.GetRequiredService<Repository>)
+            .Message.ShouldContain("AddLeaderHostedService");
         await host.StopAsync().InTime();
     }
 
     [Fact]
-    public async Task Other_hosted_services_run_until_the_node_no_longer_leads()
+    public async Task A_plain_hosted_service_runs_until_the_node_is_no_longer_the_leader()
     {
         await using var cluster = new OwnCluster(1);
         var events = new ConcurrentQueue<string>();
-        using var host = await StartAsync(cluster.Options("n1"), services => services.AddSingleton(events).AddLeaderHostedService<Listener>());
-        await Eventually.ShouldBeAsync(() => events.Count == 1, "it starts");
+        using var host = await StartAsync(
+            cluster.Options("n1"), services => services.AddSingleton(events).AddLeaderHostedService<Listener>());
+        await Eventually.ShouldBeAsync(() => events.Count == 1, "the service starts");
         await host.StopAsync().InTime();
         events.ShouldBe(["start", "stop"]);
     }
@@ -207,7 +222,9 @@ public sealed class LeaderServiceTests
         public void Dispose() => events.Enqueue("dispose");
     }
 
-    /// <summary>Its start fails while its work runs. The work needs a moment to end.</summary>
+    /// <summary>
+    /// Throws from StartAsync while ExecuteAsync is already running. ExecuteAsync completes asynchronously when cancelled.
+    /// </summary>
     private sealed class HalfStarted(Connection connection, ConcurrentQueue<string> events) : BackgroundService
     {
         private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -223,7 +240,8 @@ public sealed class LeaderServiceTests
         {
             events.Enqueue("start");
             _begun.SetResult();
-            await Task.Delay(Timeout.Infinite, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            await Task.Delay(Timeout.Infinite, stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
             events.Enqueue("end");
             GC.KeepAlive(connection);
         }

@@ -12,7 +12,7 @@ public sealed class ActorMailboxTests
     private readonly InboundLoad _load = new(4, 100);
 
     [Fact]
-    public void Messages_from_peers_count_until_they_are_taken()
+    public void Messages_from_peers_count_as_load_until_they_are_dequeued()
     {
         var queue = new ActorMailbox.Queue(_load, refusesAutoReceived: true);
         Enqueue(queue, new TestPeerMessage(new byte[10]), new InboundPayload(ByteString.CopyFrom(new byte[20])), "local");

@@ -24,7 +24,7 @@ public sealed class DiskThreadTests : IDisposable
     }
 
     [Fact]
-    public async Task A_failed_flush_stops_the_node_and_is_never_reported()
+    public async Task A_failed_flush_stops_the_node_and_the_batch_never_completes()
     {
         _disk.Run(() => { }, () => throw new IOException("the disk was removed"), () => _steps.Enqueue("done"));
         (await Should.ThrowAsync<IOException>(() => _lifetime.Completion.InTime())).Message.ShouldBe("the disk was removed");

@@ -37,7 +37,7 @@ public sealed class EventLoopTests
     }
 
     [Fact]
-    public async Task Work_after_a_pass_runs_once_when_nothing_is_ready()
+    public async Task AfterPass_work_runs_once_after_all_ready_work()
     {
         var seen = new List<string>();
         var done = new TaskCompletionSource();

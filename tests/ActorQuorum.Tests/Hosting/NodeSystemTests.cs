@@ -49,7 +49,7 @@ public sealed class NodeSystemTests
 
     [Fact]
     [Trait("Row", "RP-3")]
-    public async Task With_runtime_threads_each_actor_has_its_own_thread_until_the_system_ends()
+    public async Task With_the_threads_runtime_each_actor_has_its_own_thread_until_the_system_terminates()
     {
         string[] actors = ["node", "election", "storage", "snapshots", "clock"];
         var threads = new ConcurrentQueue<Thread>();
@@ -67,10 +67,10 @@ public sealed class NodeSystemTests
         }
 
         threads.Select(thread => thread.Name).ShouldBe(actors.Select(actor => $"actorquorum {actor}"));
-        await Eventually.ShouldBeAsync(() => threads.All(thread => !thread.IsAlive), "the threads end");
+        await Eventually.ShouldBeAsync(() => threads.All(thread => !thread.IsAlive), "the threads exit");
     }
 
-    /// <summary>In the worst case, all of it is queued before the first byte is sent.</summary>
+    /// <summary>In the worst case, the whole window is queued before the first byte is sent.</summary>
     [Theory]
     [InlineData(64, 8)]
     [InlineData(1, 100)]
@@ -84,7 +84,7 @@ public sealed class NodeSystemTests
     }
 
     [Fact]
-    public async Task A_taken_port_is_named()
+    public async Task A_port_in_use_is_reported()
     {
         await using var systems = new NodeSystems();
         var port = AddressOf(systems.Create()).Port!.Value;
@@ -94,7 +94,7 @@ public sealed class NodeSystemTests
     }
 
     [Fact]
-    public async Task A_stopped_member_does_not_fill_the_log()
+    public async Task A_stopped_member_does_not_flood_the_log()
     {
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create(port: FreePort.Tcp()));
@@ -108,7 +108,7 @@ public sealed class NodeSystemTests
                 echo.Tell("hello");
                 return systems.Loggers.Has("Tried to associate with unreachable remote address");
             },
-            "it is dialled");
+            "a connection to the stopped member is attempted");
 
         systems.Loggers.Shown.ShouldBeEmpty();
     }

@@ -8,10 +8,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Tests.Hosting;
 
-/// <summary>Actor systems of nodes on loopback, without the actors of a node.</summary>
+/// <summary>Creates node actor systems on the loopback interface, without starting the node's actors.</summary>
 internal sealed class NodeSystems : IAsyncDisposable
 {
-    // Akka drops messages when a connection opens too late, and this can take seconds on a busy machine.
+    // Akka drops messages if a connection takes too long to open, and opening one can take seconds on a busy machine.
     private static readonly Config Patient = ConfigurationFactory.ParseString(TextSerializer.Settings + """
         akka.remote {
           handshake-timeout = 50s

@@ -23,6 +23,6 @@ public sealed class NodeTimeTests
 
         timer.Dispose();
         var thread = await runner.Task;
-        await Eventually.ShouldBeAsync(() => !thread.IsAlive, "the thread ends");
+        await Eventually.ShouldBeAsync(() => !thread.IsAlive, "the thread exits");
     }
 }

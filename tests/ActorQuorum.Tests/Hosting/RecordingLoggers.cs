@@ -3,16 +3,17 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Tests.Hosting;
 
-/// <summary>Records all log lines, each with its level in front.</summary>
+/// <summary>Records all log lines, each prefixed with its level.</summary>
 internal sealed class RecordingLoggers : ILoggerFactory, ILogger
 {
     private readonly ConcurrentQueue<string> _lines = new();
 
     public IReadOnlyCollection<string> Lines => _lines;
 
-    /// <summary>All lines except those of the debug level, and Kestrel's warning that the machine stalls.</summary>
+    /// <summary>All lines except debug lines and the warning that Kestrel logs when the machine stalls.</summary>
     public IEnumerable<string> Shown =>
-        _lines.Where(line => !line.StartsWith("Debug", StringComparison.Ordinal) && !line.Contains("the heartbeat has been running for", StringComparison.Ordinal));
+        _lines.Where(line => !line.StartsWith("Debug", StringComparison.Ordinal)
+            && !line.Contains("the heartbeat has been running for", StringComparison.Ordinal));
 
     public bool Has(string text) => _lines.Any(line => line.Contains(text, StringComparison.Ordinal));
 

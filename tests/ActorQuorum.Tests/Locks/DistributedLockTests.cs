@@ -27,13 +27,14 @@ public sealed class DistributedLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_provider_locks_with_a_lost_token_and_a_fencing_token()
+    public async Task A_lock_handle_has_a_HandleLostToken_and_a_fencing_token()
     {
         Lock.Name.ShouldBe("a");
         var handle = (QuorumDistributedLockHandle)await Lock.AcquireAsync().AsTask().InTime();
         (handle.HandleLostToken.CanBeCanceled, handle.HandleLostToken.IsCancellationRequested).ShouldBe((true, false));
         (await Lock.TryAcquireAsync().AsTask().InTime()).ShouldBeNull();
-        (await Should.ThrowAsync<TimeoutException>(() => Lock.AcquireAsync(TimeSpan.FromMilliseconds(1)).AsTask().InTime())).Message.ShouldStartWith("Others held the lock a");
+        (await Should.ThrowAsync<TimeoutException>(() => Lock.AcquireAsync(TimeSpan.FromMilliseconds(1)).AsTask().InTime()))
+            .Message.ShouldStartWith("The lock a did not become free");
         await handle.DisposeAsync();
         await handle.DisposeAsync();
         var next = (QuorumDistributedLockHandle)await Lock.AcquireAsync().AsTask().InTime();
@@ -43,9 +44,9 @@ public sealed class DistributedLockTests : IAsyncLifetime
         next.HandleLostToken.IsCancellationRequested.ShouldBeTrue();
     }
 
-    /// <summary>Programs with a user interface have such a context. It runs nothing while its thread is blocked.</summary>
+    /// <summary>Simulates a UI synchronization context, which runs no continuations while its thread is blocked.</summary>
     [Fact]
-    public async Task Synchronous_methods_do_not_need_the_blocked_thread()
+    public async Task Synchronous_methods_do_not_deadlock_on_a_blocked_synchronization_context()
     {
         var blocked = Task.Factory.StartNew(
             () =>

@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Locks;
 [Trait("Issue", "16.4")]
 public sealed class QuorumLocksTests : IAsyncLifetime
 {
-    // Longer than a test waits.
+    // Long enough that no lease expires during a test.
     private static readonly QuorumLockOptions s_long = new() { TimeToLive = TimeSpan.FromMinutes(10) };
     private OwnCluster _cluster = null!;
     private QuorumNode _leader = null!;
@@ -21,7 +21,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task A_lock_has_one_holder_at_a_time_and_a_rising_fencing_token()
+    public async Task A_lock_has_one_holder_at_a_time_and_an_increasing_fencing_token()
     {
         await using var ones = new QuorumLocks(_cluster["n1"].Store);
         await using var others = new QuorumLocks(_cluster["n2"].Store);
@@ -41,7 +41,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_one_who_waits_longest_is_next()
+    public async Task Waiters_acquire_a_lock_in_FIFO_order()
     {
         QuorumLocks[] owners = [.. _cluster.Nodes.Select(node => new QuorumLocks(node.Store))];
         var first = await owners[0].AcquireAsync("a").InTime();
@@ -68,7 +68,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_holder_without_a_quorum_loses_its_lock_before_another_can_acquire_it()
     {
-        // An election and a grant must fit into it.
+        // The time to live must cover an election and a lease grant.
         var options = new QuorumLockOptions { TimeToLive = TimeSpan.FromSeconds(6) };
         QuorumNode[] others = [.. _cluster.Nodes.Where(node => node != _leader)];
         await using var mine = new QuorumLocks(_leader.Store, options);
@@ -83,7 +83,8 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         held.IsHeld.ShouldBeTrue();
         await using var next = await theirs.AcquireAsync("a").InTime();
         held.IsHeld.ShouldBeFalse();
-        await Eventually.ShouldBeAsync(() => held.Lost.IsCancellationRequested, "the token is cancelled, which can be late on a busy machine");
+        // The cancellation can be late on a busy machine.
+        await Eventually.ShouldBeAsync(() => held.Lost.IsCancellationRequested, "the token is cancelled");
         next.FencingToken.ShouldBeGreaterThan(held.FencingToken);
         (await held.ReleaseAsync().InTime()).ShouldBeFalse();
     }
@@ -106,7 +107,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_attempt_whose_answer_is_lost_leaves_no_lock()
+    public async Task An_attempt_whose_answer_is_lost_leaves_no_orphaned_key()
     {
         var gateway = new UnreliableGateway(_cluster["n1"]);
         await using var locks = new QuorumLocks(new(gateway), s_long);
@@ -121,7 +122,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_attempt_that_takes_effect_later_leaves_no_lock()
+    public async Task An_attempt_that_takes_effect_late_leaves_no_orphaned_key()
     {
         var (time, gateway) = (new ManualTime(), new UnreliableGateway(_cluster["n1"]));
         await using var locks = new QuorumLocks(new(gateway), s_long with { Time = time });
@@ -135,9 +136,9 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         };
         await using (await locks.AcquireAsync("a").InTime())
         {
-            // Such keys are looked for at once, and then again and again.
+            // The scan for orphaned keys runs immediately and then periodically.
             var pause = s_long.TimeToLive / 3;
-            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(pause), "the first search has ended");
+            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(pause), "the first scan has completed");
             await late!().InTime();
             (await CountAsync("a/")).ShouldBe(2);
             time.Advance(pause);
@@ -164,7 +165,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_waiter_can_wait_for_any_time()
+    public async Task A_waiter_can_use_the_maximum_timeout()
     {
         await using var locks = new QuorumLocks(_cluster["n1"].Store, s_long);
         var held = await locks.AcquireAsync("a").InTime();
@@ -174,9 +175,9 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         await using var next = (await waiting.InTime()).ShouldNotBeNull();
     }
 
-    /// <summary>Otherwise a request for a lease of Akka.Coordination is refused, although the lease is free.</summary>
+    /// <summary>Otherwise a request for an Akka.Coordination lease would be refused even though the lease is free.</summary>
     [Fact]
-    public async Task A_process_that_has_not_noticed_its_turn_does_not_count_as_the_holder()
+    public async Task A_waiter_that_has_not_noticed_the_release_does_not_count_as_the_holder()
     {
         await using var mine = new QuorumLocks(new(new UnreliableGateway(_cluster["n1"]) { AreWatchesSilent = true }), s_long);
         await using var others = new QuorumLocks(_cluster["n2"].Store, s_long);
@@ -196,7 +197,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_next_lock_after_a_lost_lease_gets_a_new_one()
+    public async Task The_next_lock_after_a_lost_lease_gets_a_new_lease()
     {
         await using var locks = new QuorumLocks(_cluster["n1"].Store, s_long);
         await using var first = await locks.AcquireAsync("a").InTime();
@@ -207,7 +208,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
 
     [Fact]
     [Trait("Issue", "17.2")]
-    public async Task The_key_of_a_lock_says_who_holds_it()
+    public async Task The_value_of_a_lock_key_identifies_the_holder()
     {
         await using var locks = new QuorumLocks(_cluster["n1"].Store, new() { Holder = "worker 3" });
         await using var held = await locks.AcquireAsync("a").InTime();
@@ -219,7 +220,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Wrong_uses_have_clear_errors()
+    public async Task Invalid_use_produces_clear_errors()
     {
         var locks = new QuorumLocks(_cluster["n1"].Store);
         var held = await locks.AcquireAsync(new('x', QuorumLocks.MaxNameBytes)).InTime();
@@ -227,8 +228,9 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         (await Should.ThrowAsync<InvalidOperationException>(() => held.ReleaseAsync())).Message.ShouldContain("already released");
         await held.DisposeAsync();
 
-        (await Should.ThrowAsync<ArgumentException>(() => locks.AcquireAsync(new('x', QuorumLocks.MaxNameBytes + 1)))).Message.ShouldStartWith(
-            "The name of a lock has at most 1024 bytes in UTF-8, but this one has 1025: xxx");
+        var tooLong = await Should.ThrowAsync<ArgumentException>(() => locks.AcquireAsync(new('x', QuorumLocks.MaxNameBytes + 1)));
+        tooLong.Message.ShouldStartWith(
+            "A lock name can have at most 1024 bytes in UTF-8, but this one has 1025: xxx");
         await Should.ThrowAsync<ArgumentException>(() => locks.AcquireAsync(""));
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => locks.TryAcquireAsync("a", TimeSpan.FromSeconds(-2)));
         Should.Throw<ArgumentOutOfRangeException>(() => new QuorumLockOptions { TimeToLive = TimeSpan.FromSeconds(1) });
@@ -238,11 +240,12 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         await Should.ThrowAsync<ObjectDisposedException>(() => locks.AcquireAsync("a"));
     }
 
-    /// <summary>Waits until this many clients hold the lock a or wait for it.</summary>
+    /// <summary>Waits until the given number of clients hold or wait for lock "a".</summary>
     private Task CandidatesShouldBeAsync(int count) => CountShouldBeAsync("a/", count);
 
     private Task CountShouldBeAsync(string prefix, int count) =>
         Eventually.ShouldBeAsync(async () => await CountAsync(prefix) == count, $"{count} keys start with '{prefix}'");
 
-    private async Task<long> CountAsync(string prefix) => (await _cluster["n1"].Store.RangeAsync(StoreRange.StartingWith(prefix), limit: 1).InTime()).Count;
+    private async Task<long> CountAsync(string prefix) =>
+        (await _cluster["n1"].Store.RangeAsync(StoreRange.StartingWith(prefix), limit: 1).InTime()).Count;
 }

@@ -14,7 +14,7 @@ public sealed class RenewedLeaseTests
     private readonly Cluster _cluster = new();
 
     [Fact]
-    public async Task A_lease_without_an_answer_is_lost_before_its_time_is_over()
+    public async Task A_lease_that_cannot_be_renewed_is_considered_lost_before_it_expires()
     {
         await using var lease = await GrantAsync(answerTime: TimeSpan.FromSeconds(1));
         using var lost = new CancellationTokenSource();
@@ -28,7 +28,7 @@ public sealed class RenewedLeaseTests
     }
 
     [Fact]
-    public async Task The_time_of_a_renewed_lease_counts_from_before_the_request()
+    public async Task A_renewal_is_measured_from_when_the_request_was_sent()
     {
         await using var lease = await GrantAsync();
         var answer = new TaskCompletionSource<CommandResult>();
@@ -37,9 +37,9 @@ public sealed class RenewedLeaseTests
         await Eventually.ShouldBeAsync(() => _cluster.KeepAlives == 1, "the lease is renewed");
         _time.Advance(TimeSpan.FromSeconds(3));
         answer.SetResult(_cluster.Alive);
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Any(left => left > TimeSpan.FromSeconds(5)), "the answer counts");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Any(left => left > TimeSpan.FromSeconds(5)), "the answer extends the lease");
 
-        // The first 9 seconds count from the keep-alive, 3.3 seconds after the grant.
+        // The lease is valid for 9 seconds after the keep-alive was sent, and 3 of them have already passed.
         _cluster.KeepAlive = () => throw new QuorumException(QuorumError.NoLeader, "nobody leads");
         _time.Advance(TimeSpan.FromSeconds(5.9));
         lease.IsValid.ShouldBeTrue();
@@ -47,7 +47,7 @@ public sealed class RenewedLeaseTests
         lease.IsValid.ShouldBeFalse();
     }
 
-    /// <summary>A process that wants the lock sees by the renewals that the holder is alive.</summary>
+    /// <summary>Frequent renewals show a waiting process that the holder is still alive.</summary>
     [Fact]
     public async Task A_long_lease_is_renewed_every_two_seconds()
     {
@@ -55,14 +55,14 @@ public sealed class RenewedLeaseTests
         _cluster.KeepAlive = () => Task.FromResult(_cluster.Alive);
         for (var i = 1; i < 4; i++)
         {
-            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(TimeSpan.FromSeconds(2)), "it waits");
+            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(TimeSpan.FromSeconds(2)), "the next renewal is scheduled");
             _time.Advance(TimeSpan.FromSeconds(2));
             await Eventually.ShouldBeAsync(() => _cluster.KeepAlives == i, "the lease is renewed");
         }
     }
 
     [Fact]
-    public async Task A_lease_that_counted_as_lost_stays_lost_although_it_is_renewed()
+    public async Task A_lost_lease_stays_lost_even_if_a_late_renewal_succeeds()
     {
         await using var lease = await GrantAsync();
         var renewed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -79,7 +79,7 @@ public sealed class RenewedLeaseTests
     }
 
     [Fact]
-    public async Task A_lease_that_no_longer_exists_is_lost_at_once()
+    public async Task A_lease_that_no_longer_exists_is_lost_immediately()
     {
         await using var lease = await GrantAsync();
         _cluster.KeepAlive = () => Task.FromResult(Refusal.NoSuchLease.At(1));

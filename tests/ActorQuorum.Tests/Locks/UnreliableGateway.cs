@@ -4,7 +4,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Locks;
 
-/// <summary>A gateway to a node. A test can lose or delay its requests.</summary>
+/// <summary>A gateway to a node that lets a test drop or delay requests.</summary>
 internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
 {
     private readonly NodeGateway _gateway = new(node);
@@ -12,7 +12,7 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
 
     public int KeepAlives => Volatile.Read(ref _keepAlives);
 
-    /// <summary>Sends the next transaction in place of the gateway, once.</summary>
+    /// <summary>Intercepts the next transaction only. The argument is a function that sends it.</summary>
     public Func<Func<Task<CommandResult>>, Task<CommandResult>>? NextTransaction { get; set; }
 
     public bool AreWatchesSilent { get; init; }

@@ -2,7 +2,7 @@ using ActorQuorum.Metrics;
 
 namespace ActorQuorum.Tests.Metrics;
 
-/// <summary>The metrics in docs/reference/metrics.md and those of a node, in the same form.</summary>
+/// <summary>Lists the metrics in docs/reference/metrics.md and the metrics of a running node in a comparable form.</summary>
 internal static class DocumentedInstruments
 {
     public static IEnumerable<(string Name, string Unit)> Under(string heading) =>

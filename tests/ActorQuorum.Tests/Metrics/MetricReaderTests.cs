@@ -34,7 +34,7 @@ public sealed class MetricReaderTests : IDisposable
     }
 
     [Fact]
-    public void Two_simultaneous_readers_both_get_all_values()
+    public void Two_concurrent_readers_both_get_all_values()
     {
         using var secondObserves = new ManualResetEventSlim();
         using var firstIsDone = new ManualResetEventSlim();
@@ -84,7 +84,7 @@ public sealed class MetricReaderTests : IDisposable
     }
 
     [Fact]
-    public void A_value_counts_in_the_first_bucket_with_a_limit_that_is_not_lower()
+    public void A_value_is_counted_in_the_first_bucket_whose_upper_bound_includes_it()
     {
         var histogram = _meter.CreateHistogram<double>(
             "h", "s", "d", null, new InstrumentAdvice<double> { HistogramBucketBoundaries = [1, 2.5, 5] });
@@ -143,7 +143,7 @@ public sealed class MetricReaderTests : IDisposable
     }
 
     [Fact]
-    public void Simultaneous_threads_lose_no_values()
+    public void Concurrent_threads_lose_no_values()
     {
         var histogram = _meter.CreateHistogram<double>("h");
         Parallel.For(0, 4, thread =>

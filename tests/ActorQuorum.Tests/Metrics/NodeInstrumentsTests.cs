@@ -16,7 +16,9 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var members = Enumerable.Range(1, 3).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress())).ToArray();
+        var members = Enumerable.Range(1, 3)
+            .Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))
+            .ToArray();
         foreach (var member in members)
         {
             _nodes.Add(await QuorumNode.StartAsync(
@@ -25,7 +27,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
                     Name = member.Name, ClusterName = "metrics", Members = members, DataDirectory = "unused",
                     Storage = StorageKind.Memory, Runtime = NodeRuntime.Threads,
 
-                    // The counters are those of one leader. A busy machine must not cause another election.
+                    // The expected counts assume a single leader, so a busy machine must not trigger another election.
                     Election = new() { Timeout = TimeSpan.FromSeconds(3) },
                 },
                 NullLoggerFactory.Instance));
@@ -49,7 +51,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
         await _nodes[follower].QueryAsync(Count(), Consistency.Serializable);
         await Should.ThrowAsync<QuorumException>(() => _nodes[follower].ProposeAsync(new byte[2 << 20]));
 
-        // Besides the commands, each term has one entry without a command.
+        // In addition to the commands, each term has one no-op entry.
         Value(leader, "actorquorum.proposals").ShouldBe(10);
         Value(leader, "actorquorum.requests.received").ShouldBe(11);
         Value(leader, "actorquorum.leader.self").ShouldBe(1);
@@ -70,7 +72,8 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
         Value(follower, "actorquorum.leader.present").ShouldBe(1);
         Value(follower, "actorquorum.leader.self").ShouldBe(0);
         Value(follower, "actorquorum.requests.pending").ShouldBe(0);
-        Series(follower, "actorquorum.mailbox.messages").Select(series => series.Tags[0].Value).ShouldBe(["node", "clock", "election", "storage", "snapshots"]);
+        Series(follower, "actorquorum.mailbox.messages").Select(series => series.Tags[0].Value)
+            .ShouldBe(["node", "clock", "election", "storage", "snapshots"]);
         Series(follower, "actorquorum.proposal.duration").ShouldBeEmpty();
         await UntilAsync(() => Value(follower, "actorquorum.applies") >= 11);
         await UntilAsync(() => Value(follower, "actorquorum.apply.lag.entries") == 0);
@@ -96,7 +99,8 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
     private static ReadOnlyMemory<byte> Put(string key) => Command.Encode(
         CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") });
 
-    private static ReadOnlyMemory<byte> Count() => Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k"), CountOnly = true });
+    private static ReadOnlyMemory<byte> Count() =>
+        Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k"), CountOnly = true });
 
     private static async Task UntilAsync(Func<bool> condition)
     {
@@ -105,7 +109,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
         while (!condition()) await pace.WaitForNextTickAsync(deadline.Token);
     }
 
-    /// <summary>The index of a follower, once all nodes have the same leader.</summary>
+    /// <summary>Waits until all nodes agree on the leader, and returns the index of a follower.</summary>
     private async Task<int> FollowerAsync()
     {
         await UntilAsync(() => _nodes.All(node => !node.Status.Leader.IsNone && node.Status.Leader == _nodes[0].Status.Leader));
@@ -115,5 +119,6 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
     private double Value(int node, string name, string? tag = null) =>
         Series(node, name).Single(series => tag is null || (string?)series.Tags[0].Value == tag).Value;
 
-    private IReadOnlyList<MetricSeriesSnapshot> Series(int node, string name) => _readers[node].Collect().Single(family => family.Name == name).Series;
+    private IReadOnlyList<MetricSeriesSnapshot> Series(int node, string name) =>
+        _readers[node].Collect().Single(family => family.Name == name).Series;
 }

@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.PublicApi;
 public sealed class AttachedSystemTests
 {
     [Fact]
-    public async Task An_attached_actor_system_learns_the_leader_and_stops_the_node_when_it_ends()
+    public async Task An_attached_actor_system_receives_role_changes_and_stops_the_node_when_it_terminates()
     {
         await using var cluster = await OwnCluster.StartAsync(1);
         var node = await cluster.LeaderAsync();

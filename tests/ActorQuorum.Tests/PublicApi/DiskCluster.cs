@@ -8,7 +8,11 @@ namespace ActorQuorum.Tests.PublicApi;
 internal sealed class DiskCluster(int count, int members = 0) : IAsyncDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("actorquorum-").FullName;
-    private readonly MemberOptions[] _members = [.. Enumerable.Range(1, Math.Max(count, members)).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
+    private readonly MemberOptions[] _members =
+    [
+        .. Enumerable.Range(1, Math.Max(count, members))
+            .Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress())),
+    ];
     private readonly Dictionary<string, QuorumNode> _nodes = [];
 
     public IEnumerable<QuorumNode> Nodes => _nodes.Values;
@@ -48,7 +52,7 @@ internal sealed class DiskCluster(int count, int members = 0) : IAsyncDisposable
         _nodes.Remove(name);
     }
 
-    /// <summary>The one of these that leads, once all of them agree on it.</summary>
+    /// <summary>Waits until the given nodes (all nodes by default) agree on a leader, and returns it.</summary>
     public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> among) => Leadership.LeaderAsync(among.Any() ? among : Nodes);
 
     public async ValueTask DisposeAsync()

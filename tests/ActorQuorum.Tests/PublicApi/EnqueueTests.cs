@@ -15,10 +15,11 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task Simultaneous_commands_are_applied_one_after_the_other()
+    public async Task Concurrent_commands_are_applied_one_at_a_time()
     {
         await using var cluster = await OwnCluster.StartAsync(3, AddAppender);
-        var answers = await Task.WhenAll(cluster.Nodes.SelectMany(node => Enumerable.Range(0, 20).Select(_ => node.EnqueueAsync("append", "x")))).InTime();
+        var answers = await Task.WhenAll(
+            cluster.Nodes.SelectMany(node => Enumerable.Range(0, 20).Select(_ => node.EnqueueAsync("append", "x")))).InTime();
         answers.Select(answer => answer.Length).Order().ShouldBe(Enumerable.Range(1, 60));
     }
 
@@ -29,7 +30,9 @@ public sealed class EnqueueTests
         var (leader, errors) = await RefusedUnderOneLeader(cluster, "unheard-of");
 
         var (error, words) = errors.Distinct().ShouldHaveSingleItem();
-        (error, words).ShouldBe((QuorumError.UnknownProcessor, $"the leader {leader} has no processor 'unheard-of': add it on every member before you send commands to it"));
+        (error, words).ShouldBe((
+            QuorumError.UnknownProcessor,
+            $"the leader {leader} has no processor 'unheard-of': add it on every member before you send commands to it"));
         (await cluster["n1"].EnqueueAsync("append", "on").InTime()).ToString().ShouldBe("on");
     }
 
@@ -38,7 +41,8 @@ public sealed class EnqueueTests
     {
         await using var cluster = await OwnCluster.StartAsync(3, AddAppender);
         var errors = new List<QuorumException>();
-        foreach (var node in cluster.Nodes) errors.Add(await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync("append", "!").InTime()));
+        foreach (var node in cluster.Nodes)
+            errors.Add(await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync("append", "!").InTime()));
 
         errors.Select(error => (error.Error, error.Message)).Distinct().ShouldHaveSingleItem().Error.ShouldBe(QuorumError.ProcessorFailed);
         foreach (var node in cluster.Nodes)
@@ -53,7 +57,7 @@ public sealed class EnqueueTests
     [Fact]
     public async Task A_command_that_the_leader_does_not_know_is_not_logged()
     {
-        // Only the other members know the processor.
+        // Only one follower will have the processor.
         await using var cluster = await OwnCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         var name = cluster.Nodes.First(node => node != leader).Status.Self.Name;
@@ -68,9 +72,9 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task A_processor_that_one_member_lacks_is_refused_on_all()
+    public async Task A_command_is_refused_everywhere_if_one_member_lacks_its_processor()
     {
-        // A member that was silent for an election timeout would not count.
+        // Use a long election timeout, because the leader ignores a member that has been silent for that long.
         await using var cluster = await OwnCluster.StartAsync(3, AddAppender, electionTimeout: TimeSpan.FromSeconds(3));
         var leader = await cluster.LeaderAsync();
         var name = cluster.Nodes.First(node => node != leader).Status.Self.Name;
@@ -81,7 +85,8 @@ public sealed class EnqueueTests
         var (_, errors) = await RefusedUnderOneLeader(cluster, "append", except: name);
 
         var (error, words) = errors.Distinct().ShouldHaveSingleItem();
-        (error, words).ShouldBe((QuorumError.UnknownProcessor, $"{name} runs a build without processor 'append': roll the build out there first"));
+        (error, words).ShouldBe(
+            (QuorumError.UnknownProcessor, $"{name} runs a build without processor 'append': roll the build out there first"));
         (await old.Store.PutAsync("all", "go on").InTime()).ShouldBeGreaterThan(1);
         foreach (var node in cluster.Nodes) node.Completion.IsCompleted.ShouldBeFalse();
 
@@ -104,7 +109,8 @@ public sealed class EnqueueTests
         var lastWord = await Should.ThrowAsync<Exception>(() => behind.Completion.InTime());
         lastWord.Message.ShouldContain("the processor 'append', which this program does not have");
 
-        // This network does not tell that a member is gone: it counts until it was silent for an election timeout.
+        // This network does not report disconnects, so the leader counts the member until it has been silent for an election
+        // timeout.
         (await Retry.WhileAsync(() => leader.EnqueueAsync("append", "y"), QuorumError.UnknownProcessor)).ToString().ShouldBe("xy");
         await behind.StopAsync().InTime();
         var again = await cluster.StartAsync(old, AddAppender);
@@ -124,13 +130,14 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task A_command_without_a_leader_has_no_effect_after_its_cancellation()
+    public async Task A_command_cancelled_while_it_waits_for_a_leader_has_no_effect()
     {
         await using var cluster = new OwnCluster(3);
         var alone = await cluster.StartAsync("n1", AddAppender);
         using var cancellation = new CancellationTokenSource();
         var given = alone.EnqueueAsync("append", "given up", cancellation.Token);
-        (await Retry.WhileAsync(() => alone.InspectAsync(), QuorumError.TimedOut)).Queues.Single(queue => queue.Name == "requests leaderless").Length.ShouldBe(1);
+        (await Retry.WhileAsync(() => alone.InspectAsync(), QuorumError.TimedOut))
+            .Queues.Single(queue => queue.Name == "requests leaderless").Length.ShouldBe(1);
         await cancellation.CancelAsync();
 
         await Should.ThrowAsync<OperationCanceledException>(() => given.InTime());
@@ -141,7 +148,7 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task A_processor_that_calls_its_own_node_fails_at_once()
+    public async Task A_processor_that_calls_its_own_node_fails_immediately()
     {
         QuorumNode? captured = null;
         await using var cluster = await OwnCluster.StartAsync(1, builder => builder
@@ -151,9 +158,10 @@ public sealed class EnqueueTests
         var before = captured.Status.LastIndex;
 
         foreach (var name in new[] { "nested", "reading" })
-            (await Should.ThrowAsync<QuorumException>(() => captured.EnqueueAsync(name).InTime())).Error.ShouldBe(QuorumError.ProcessorFailed);
+            (await Should.ThrowAsync<QuorumException>(() => captured.EnqueueAsync(name).InTime()))
+                .Error.ShouldBe(QuorumError.ProcessorFailed);
 
-        captured.Status.LastIndex.ShouldBe(before + 2, "each was logged once");
+        captured.Status.LastIndex.ShouldBe(before + 2, "each command was appended once");
         (await captured.Store.PutAsync("k", "v").InTime()).ShouldBe(2);
     }
 
@@ -161,7 +169,8 @@ public sealed class EnqueueTests
     public async Task A_payload_over_the_limit_is_refused_before_it_is_copied()
     {
         await using var cluster = await OwnCluster.StartAsync(1, AddAppender);
-        (await Should.ThrowAsync<QuorumException>(() => cluster["n1"].EnqueueAsync("append", new byte[2 << 20]))).Error.ShouldBe(QuorumError.TooLarge);
+        (await Should.ThrowAsync<QuorumException>(() => cluster["n1"].EnqueueAsync("append", new byte[2 << 20])))
+            .Error.ShouldBe(QuorumError.TooLarge);
     }
 
     [Fact]
@@ -178,8 +187,8 @@ public sealed class EnqueueTests
         page.Entries.ShouldAllBe(entry => entry.ModRevision == 2 && entry.Value == "same");
     }
 
-    /// <summary>Sends a command to every member, and repeats that if the leader has changed in between.</summary>
-    private static async Task<(string Leader, IReadOnlyList<(QuorumError Error, string Words)> Errors)> RefusedUnderOneLeader(
+    /// <summary>Sends a command to every member and collects the errors. Starts over if the leader changed in the meantime.</summary>
+    private static async Task<(string Leader, IReadOnlyList<(QuorumError Error, string Message)> Errors)> RefusedUnderOneLeader(
         OwnCluster cluster, string processor, string? except = null)
     {
         while (true)

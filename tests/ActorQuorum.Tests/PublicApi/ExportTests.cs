@@ -36,7 +36,7 @@ public sealed class ExportTests
         await Should.ThrowAsync<OperationCanceledException>(() => first.InTime());
         var late = node.ExportAsync(all.Token);
         await ShouldBeRefusedAsync(node);
-        late.IsCompleted.ShouldBeFalse("it was accepted, because the next request is only refused afterwards");
+        late.IsCompleted.ShouldBeFalse("the late request took the free slot, so the request after it was refused");
         await all.CancelAsync();
         foreach (var call in others.Append(late)) await Should.ThrowAsync<OperationCanceledException>(() => call.InTime());
     }

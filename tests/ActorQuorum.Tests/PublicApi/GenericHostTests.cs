@@ -44,7 +44,8 @@ public sealed class GenericHostTests
             await host.StartAsync().InTime();
             var node = host.Services.GetRequiredService<QuorumNode>();
 
-            (await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync("starve").InTime())).Error.ShouldBe(QuorumError.OutcomeUnknown);
+            (await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync("starve").InTime()))
+                .Error.ShouldBe(QuorumError.OutcomeUnknown);
 
             await Should.ThrowAsync<InsufficientExecutionStackException>(() => node.Completion.InTime());
             var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
@@ -70,7 +71,8 @@ public sealed class GenericHostTests
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(Settings("memory"));
         builder.Services.AddActorQuorum(builder.Configuration);
-        Should.Throw<InvalidOperationException>(() => builder.Services.AddActorQuorum(builder.Configuration)).Message.ShouldContain("already called");
+        Should.Throw<InvalidOperationException>(() => builder.Services.AddActorQuorum(builder.Configuration))
+            .Message.ShouldContain("already called");
     }
 
     [Fact]
@@ -93,17 +95,27 @@ public sealed class GenericHostTests
         NodeOptionsReader.Read(all.GetSection("actorquorum")).Name.ShouldBe("n1");
 
         var file = Path.Combine(Repository.Root, "config", "cluster.conf");
-        var configuration = new ConfigurationBuilder().AddHoconFile(file).AddInMemoryCollection([new("actorquorum:node:name", "n2")]).Build();
+        var configuration = new ConfigurationBuilder()
+            .AddHoconFile(file)
+            .AddInMemoryCollection([new("actorquorum:node:name", "n2")])
+            .Build();
         var options = NodeOptionsReader.Read(configuration);
         options.ShouldBeEquivalentTo(NodeOptionsReader.Load(file, "n2"));
     }
 
     [Theory]
-    [InlineData("actorquorum:election:heartbeet", "50ms", "configuration actorquorum:election:heartbeet: unknown key 'election.heartbeet'; did you mean 'election.heartbeat'?")]
-    [InlineData("actorquorum:limits:request-size", "huge", "configuration actorquorum:limits:request-size: limits.request-size must be a size")]
+    [InlineData(
+        "actorquorum:election:heartbeet",
+        "50ms",
+        "configuration actorquorum:election:heartbeet: unknown key 'election.heartbeet'; did you mean 'election.heartbeat'?")]
+    [InlineData(
+        "actorquorum:limits:request-size",
+        "huge",
+        "configuration actorquorum:limits:request-size: limits.request-size must be a size")]
     [InlineData("actorquorum:node:name", "n9", "configuration actorquorum:node:name: node.name is 'n9', but the members are n1")]
     public void An_error_names_the_invalid_setting(string key, string value, string message) => Should.Throw<ConfigurationException>(
-        () => NodeOptionsReader.Read(Configuration([.. Settings("memory").Where(setting => setting.Key != key), new(key, value)]))).Message.ShouldStartWith(message);
+        () => NodeOptionsReader.Read(Configuration([.. Settings("memory").Where(setting => setting.Key != key), new(key, value)])))
+        .Message.ShouldStartWith(message);
 
     [Fact]
     public void A_missing_section_is_an_error() => Should.Throw<ConfigurationException>(

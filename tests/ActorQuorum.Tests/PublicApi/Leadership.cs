@@ -1,11 +1,11 @@
 namespace ActorQuorum.Tests.PublicApi;
 
-/// <summary>Finds the leader among nodes of this process. On a busy machine, another one can be elected at any time.</summary>
+/// <summary>Finds the leader among in-process nodes. On a busy machine, a new leader can be elected at any time.</summary>
 internal static class Leadership
 {
     private const int MostElections = 20;
 
-    /// <summary>Returns the leader, when all these nodes follow it in the same term.</summary>
+    /// <summary>Waits until all given nodes agree on the leader and the term, and returns the leader.</summary>
     public static async Task<QuorumNode> LeaderAsync(IEnumerable<QuorumNode> among)
     {
         QuorumNode[] nodes = [.. among];
@@ -13,11 +13,11 @@ internal static class Leadership
         await Eventually.ShouldBeAsync(
             () => nodes.Select(Followed).Distinct().ToArray() is [({ } name, _)]
                 && (leader = Array.Find(nodes, node => node.Status.Self.Name == name)) is { Role: Role.Leader },
-            "one leads");
+            "all nodes agree on a leader");
         return leader!;
     }
 
-    /// <summary>Runs a check that needs the same leader from its beginning to its end. If another one was elected meanwhile, the check is repeated.</summary>
+    /// <summary>Runs a check that requires a stable leader. Retries the check if it fails and the leader has changed.</summary>
     public static async Task CheckAsync(IEnumerable<QuorumNode> among, Func<QuorumNode, Task> check)
     {
         QuorumNode[] nodes = [.. among];

@@ -19,7 +19,7 @@ public sealed class LeaseApiTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task A_follower_grants_renews_shows_and_revokes_leases()
+    public async Task A_follower_grants_renews_reads_and_revokes_leases()
     {
         var id = await Leases.GrantAsync(TimeSpan.FromSeconds(29.5)).InTime();
         id.ShouldBePositive();
@@ -42,7 +42,7 @@ public sealed class LeaseApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lease_that_nobody_renews_expires_with_its_keys()
+    public async Task A_lease_that_is_not_renewed_expires_with_its_keys()
     {
         // Long enough for the write below.
         var id = await Leases.GrantAsync(TimeSpan.FromSeconds(4)).InTime();
@@ -56,8 +56,10 @@ public sealed class LeaseApiTests : IAsyncLifetime
     public async Task Requests_that_cannot_succeed_are_refused()
     {
         await Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 7).InTime();
-        (await Should.ThrowAsync<QuorumException>(Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 7))).Message.ShouldContain("lease already exists");
-        (await Should.ThrowAsync<QuorumException>(_follower.Store.PutAsync("a", "1", lease: 8))).Message.ShouldContain("requested lease not found");
+        (await Should.ThrowAsync<QuorumException>(Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 7)))
+            .Message.ShouldContain("lease already exists");
+        (await Should.ThrowAsync<QuorumException>(_follower.Store.PutAsync("a", "1", lease: 8)))
+            .Message.ShouldContain("requested lease not found");
         await Should.ThrowAsync<ArgumentOutOfRangeException>(Leases.GrantAsync(TimeSpan.Zero));
     }
 }

@@ -13,7 +13,7 @@ public sealed class LocalClusterTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
-    public async Task One_line_starts_a_node_that_leads()
+    public async Task One_call_starts_a_node_that_is_the_leader()
     {
         await using var node = await QuorumNode.StartLocalAsync();
         node.Role.ShouldBe(Role.Leader);
@@ -48,7 +48,7 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_clusters_in_one_process_do_not_meet()
+    public async Task Two_clusters_in_one_process_are_isolated()
     {
         await using var one = await LocalCluster.StartAsync(3);
         await using var other = await LocalCluster.StartAsync(3);
@@ -65,7 +65,7 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
-    public async Task The_settings_of_a_local_node_work_everywhere()
+    public async Task A_node_starts_with_the_local_options()
     {
         await using var node = await QuorumNode.StartAsync(NodeOptions.Local());
         await node.Store.PutAsync("greeting", "hello");

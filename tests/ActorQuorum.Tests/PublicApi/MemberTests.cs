@@ -12,9 +12,12 @@ public sealed class MemberTests
 
         var members = await asked.AttachAsync([new("n4", "n4:1", "n4:2"), new("n5", "n5:1", "n5:2")]).InTime();
 
-        members.Select(member => (member.Name, member.IsLearner)).ShouldBe([("n1", false), ("n2", false), ("n3", false), ("n4", true), ("n5", true)]);
+        members.Select(member => (member.Name, member.IsLearner))
+            .ShouldBe([("n1", false), ("n2", false), ("n3", false), ("n4", true), ("n5", true)]);
         foreach (var name in new[] { "n4", "n5" }) await cluster.JoinAsync(name, asked, members);
-        await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Members.Count == 5 && node.Members.All(member => !member.IsLearner)), "all vote");
+        await Eventually.ShouldBeAsync(
+            () => cluster.Nodes.All(node => node.Members.Count == 5 && node.Members.All(member => !member.IsLearner)),
+            "all members are voters");
         (await cluster["n5"].Store.GetAsync("before").InTime())!.Value.ToString().ShouldBe("1");
 
         var leader = await cluster.LeaderAsync();
@@ -31,7 +34,7 @@ public sealed class MemberTests
         var leader = await cluster.LeaderAsync();
         var gone = cluster.Nodes.First(node => node != leader);
         await leader.DetachAsync([gone.Status.Self.Id]).InTime();
-        await Eventually.ShouldBeAsync(() => gone.Members.Count == 2, "it knows that it was detached");
+        await Eventually.ShouldBeAsync(() => gone.Members.Count == 2, "the node knows that it was detached");
         (await Should.ThrowAsync<QuorumException>(() => gone.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.NotAMember);
     }
 
@@ -47,19 +50,22 @@ public sealed class MemberTests
         (await Should.ThrowAsync<QuorumException>(() => founder.PromoteAsync([learner.Id]))).Error.ShouldBe(QuorumError.LearnerBehind);
 
         var joined = await cluster.JoinAsync("n4", founder, members);
-        await Eventually.ShouldBeAsync(() => joined.Status.AppliedIndex >= founder.Status.AppliedIndex && joined.Leader is not null, "it has caught up");
+        await Eventually.ShouldBeAsync(
+            () => joined.Status.AppliedIndex >= founder.Status.AppliedIndex && joined.Leader is not null,
+            "the learner has caught up");
         (await joined.Store.GetAsync("k", Consistency.Serializable).InTime())!.Value.ToString().ShouldBe("v");
         founder.Members.Single(member => member.Name == "n4").IsLearner.ShouldBeTrue();
 
-        // The binding of a newcomer is a change of the members too, for a moment.
+        // Binding the new member's incarnation is also a membership change, and it may still be in progress.
         await Retry.WhileAsync(() => joined.PromoteAsync([learner.Id]), QuorumError.LearnerBehind, QuorumError.ChangeInProgress);
         founder.Members.ShouldAllBe(member => !member.IsLearner);
-        (await Should.ThrowAsync<QuorumException>(() => founder.PromoteAsync([learner.Id]).InTime())).Error.ShouldBe(QuorumError.NotALearner);
+        (await Should.ThrowAsync<QuorumException>(() => founder.PromoteAsync([learner.Id]).InTime()))
+            .Error.ShouldBe(QuorumError.NotALearner);
     }
 
     [Fact]
     [Trait("Row", "CO-6")]
-    public async Task An_impossible_change_of_members_is_refused()
+    public async Task An_invalid_membership_change_is_refused()
     {
         await using var cluster = await OwnCluster.StartAsync(1);
         var founder = cluster["n1"];
@@ -75,11 +81,14 @@ public sealed class MemberTests
         await RefusedAsync(QuorumError.NoSuchMember, () => founder.PromoteAsync([new MemberId(5)]));
         await RefusedAsync(QuorumError.TooFewVoters, () => founder.DetachAsync([founder.Status.Self.Id]));
         foreach (var many in new[] { 63, 70 })
-            await RefusedAsync(QuorumError.TooManyMembers, () => founder.AttachLearnersAsync([.. Enumerable.Range(10, many).Select(i => new NewMember($"n{i}", $"n{i}:1"))]));
+            await RefusedAsync(
+                QuorumError.TooManyMembers,
+                () => founder.AttachLearnersAsync([.. Enumerable.Range(10, many).Select(i => new NewMember($"n{i}", $"n{i}:1"))]));
         var tooLong = $"n5:{new string('0', 255)}1";
         await RefusedAsync(QuorumError.Refused, () => founder.AttachAsync([new("n5", tooLong)]));
         await RefusedAsync(QuorumError.Refused, () => founder.UpdateAsync(founder.Status.Self.Id, new("", "", tooLong)));
-        await RefusedAsync(QuorumError.NoSuchMember, () => founder.DetachAsync([.. Enumerable.Range(10, 70).Select(i => new MemberId((ulong)i))]));
+        await RefusedAsync(
+            QuorumError.NoSuchMember, () => founder.DetachAsync([.. Enumerable.Range(10, 70).Select(i => new MemberId((ulong)i))]));
         foreach (var bad in new NewMember[] { new("no name", "a:1"), new("n5", "nowhere"), new("n5", ""), new("n5", "a:1", "b:0") })
             await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([bad]));
 

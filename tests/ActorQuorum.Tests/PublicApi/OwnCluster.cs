@@ -3,17 +3,18 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Tests.PublicApi;
 
-/// <summary>Nodes of one cluster in this process, without disks and sockets.</summary>
+/// <summary>Nodes of one cluster in this process, without disks or sockets.</summary>
 internal sealed class OwnCluster : IAsyncDisposable
 {
     private readonly MemberOptions[] _members;
     private readonly Dictionary<string, QuorumNode> _nodes = [];
 
-    public OwnCluster(int count) => _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
+    public OwnCluster(int count) =>
+        _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
 
     public TestNetwork Network { get; } = new();
 
-    /// <summary>A longer one keeps the leader on a busy machine, and delays the first election.</summary>
+    /// <summary>A longer timeout keeps the leader stable on a busy machine, but delays the first election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = new ElectionOptions().Timeout;
 
     public IEnumerable<QuorumNode> Nodes => _nodes.Values;
@@ -30,7 +31,8 @@ internal sealed class OwnCluster : IAsyncDisposable
     public NodeOptions Options(string name) => new()
     {
         Name = name, ClusterName = "own", Members = _members, Storage = StorageKind.Memory, DataDirectory = "",
-        Limits = new() { RequestTimeout = TimeSpan.FromSeconds(30) }, Akka = Network.Settings, Election = new() { Timeout = ElectionTimeout },
+        Limits = new() { RequestTimeout = TimeSpan.FromSeconds(30) },
+        Akka = Network.Settings, Election = new() { Timeout = ElectionTimeout },
     };
 
     public async Task<QuorumNode> StartAsync(
@@ -40,14 +42,14 @@ internal sealed class OwnCluster : IAsyncDisposable
         return _nodes[name] = await QuorumNode.StartAsync(change?.Invoke(options) ?? options, configure, loggers);
     }
 
-    /// <summary>Starts a node that was attached to the cluster and gets the other members from it.</summary>
+    /// <summary>Starts a node that was attached to the cluster, using the member list that the cluster returned.</summary>
     public Task<QuorumNode> JoinAsync(string name, QuorumNode told, IReadOnlyList<MemberInfo> members)
     {
         var alone = Options("n1") with { Name = name, Members = [new($"{name}", $"{name}:1", $"{name}:2")] };
         return StartAsync(name, change: _ => alone with { Join = ClusterJoin.Find(alone, told.Status.ClusterId, members) });
     }
 
-    /// <summary>The one that leads, once all agree on it.</summary>
+    /// <summary>Waits until the given nodes (all nodes by default) agree on a leader, and returns it.</summary>
     public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> among) => Leadership.LeaderAsync(among.Any() ? among : Nodes);
 
     /// <summary>Breaks the connection from one node to another, and waits until the sender has noticed.</summary>
@@ -55,8 +57,9 @@ internal sealed class OwnCluster : IAsyncDisposable
     {
         Network.Cut(from, to);
         await Eventually.ShouldBeAsync(
-            async () => (await Retry.WhileAsync(() => from.InspectAsync(), QuorumError.TimedOut)).Peers.All(peer => peer.Id != to.Status.Self.Id || !peer.IsConnected),
-            "the sender knows");
+            async () => (await Retry.WhileAsync(() => from.InspectAsync(), QuorumError.TimedOut))
+                .Peers.All(peer => peer.Id != to.Status.Self.Id || !peer.IsConnected),
+            "the sender detects the broken connection");
     }
 
     public async ValueTask DisposeAsync()

@@ -18,14 +18,14 @@ public sealed class RepairTests
 
         await node.RepairAsync().InTime();
 
-        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "it has the data and votes");
+        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "the node has the data and can vote");
         await other.StopAsync().InTime();
         await cluster.LeaderAsync(cluster.Nodes.Where(running => running != other));
         await node.Store.PutAsync("key", "next").InTime();
         node.Completion.IsCompleted.ShouldBeFalse();
     }
 
-    /// <summary>After solo, a node has another cluster than its configuration. The configured one may still exist.</summary>
+    /// <summary>After going solo, a node belongs to a different cluster than the configured one, which may still exist.</summary>
     [Fact]
     public async Task A_repaired_node_stays_in_the_cluster_that_it_formed_alone()
     {
@@ -36,17 +36,21 @@ public sealed class RepairTests
         await node.SoloAsync().InTime();
         var clusterId = node.Status.ClusterId;
         var members = await Retry.WhileAsync(
-            () => node.AttachAsync([new("n2", Alone("n2").Members[0].Peer), new("n3", Alone("n3").Members[0].Peer)]), QuorumError.NoLeader, QuorumError.ChangeInProgress);
+            () => node.AttachAsync([new("n2", Alone("n2").Members[0].Peer), new("n3", Alone("n3").Members[0].Peer)]),
+            QuorumError.NoLeader, QuorumError.ChangeInProgress);
         foreach (var name in new[] { "n2", "n3" })
             await cluster.StartAsync(name, change: _ => Alone(name) with { Join = ClusterJoin.Find(Alone(name), clusterId, members) });
-        await Eventually.ShouldBeAsync(() => cluster.Nodes.All(each => each.Members.Count == 3 && each.Members.All(member => !member.IsLearner)), "all vote");
+        await Eventually.ShouldBeAsync(
+            () => cluster.Nodes.All(each => each.Members.Count == 3 && each.Members.All(member => !member.IsLearner)),
+            "all members are voters");
 
         await node.RepairAsync().InTime();
 
-        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "it has the data and votes");
+        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "the node has the data and can vote");
         node.Status.ClusterId.ShouldBe(clusterId);
 
-        NodeOptions Alone(string name) => cluster.Options(name) with { Members = [.. cluster.Options(name).Members.Where(member => member.Name == name)] };
+        NodeOptions Alone(string name) =>
+            cluster.Options(name) with { Members = [.. cluster.Options(name).Members.Where(member => member.Name == name)] };
     }
 
     [Fact]
@@ -57,7 +61,7 @@ public sealed class RepairTests
         await leader.Store.PutAsync("key", "value").InTime();
         var node = cluster.Nodes.First(other => other != leader);
         await node.RepairAsync().InTime();
-        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "it has the data and votes");
+        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "the node has the data and can vote");
     }
 
     [Fact]

@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Tests.PublicApi;
 
-/// <summary>Repeats requests that a working cluster can refuse for a moment.</summary>
+/// <summary>Retries requests that a healthy cluster may refuse temporarily.</summary>
 internal static class Retry
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Repeats a request while it fails with one of these errors.</summary>
+    /// <summary>Retries a request while it fails with one of the given errors.</summary>
     public static async Task<T> WhileAsync<T>(Func<Task<T>> request, params QuorumError[] errors)
     {
         var clock = Stopwatch.StartNew();

@@ -37,7 +37,7 @@ public sealed class RoleTests
             var led = await cluster.LeaderAsync();
             var term = led.Status.Term;
             await led.HandOverAsync(TimeSpan.FromSeconds(20));
-            await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.Term > term), "another leads");
+            await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.Term > term), "a new term has started");
         }
 
         var latest = await cluster.LeaderAsync();
@@ -50,7 +50,7 @@ public sealed class RoleTests
     }
 
     [Fact]
-    public async Task The_changes_end_with_the_node_and_a_stopped_node_does_not_lead()
+    public async Task The_role_stream_completes_when_the_node_stops_and_a_stopped_node_is_not_the_leader()
     {
         await using var cluster = await OwnCluster.StartAsync(1);
         var node = await cluster.LeaderAsync();
@@ -107,10 +107,12 @@ public sealed class RoleTests
         ];
         QuorumNode first = null!;
         await Eventually.ShouldBeAsync(
-            () => begun.Count == ended.Count + 1 && (first = cluster[begun.Last()]).IsLeader, "the leader works, and no other member");
+            () => begun.Count == ended.Count + 1 && (first = cluster[begun.Last()]).IsLeader, "only the leader runs the work");
 
         await first.StopAsync();
-        await Eventually.ShouldBeAsync(() => begun.Last() != first.Status.Self.Name && ended.Contains(first.Status.Self.Name), "the work moves");
+        await Eventually.ShouldBeAsync(
+            () => begun.Last() != first.Status.Self.Name && ended.Contains(first.Status.Self.Name),
+            "the work moves to the new leader");
 
         await enough.CancelAsync();
         await Task.WhenAll(workers).InTime();
@@ -121,8 +123,8 @@ public sealed class RoleTests
     public async Task An_exception_in_leader_work_reaches_the_caller()
     {
         await using var cluster = await OwnCluster.StartAsync(1);
-        var work = cluster["n1"].WhileLeadingAsync((_, _) => throw new TimeoutException("of the work's own"));
-        (await Should.ThrowAsync<TimeoutException>(() => work.InTime())).Message.ShouldBe("of the work's own");
+        var work = cluster["n1"].WhileLeadingAsync((_, _) => throw new TimeoutException("the work failed"));
+        (await Should.ThrowAsync<TimeoutException>(() => work.InTime())).Message.ShouldBe("the work failed");
     }
 
     [Fact]
@@ -131,13 +133,17 @@ public sealed class RoleTests
     {
         await using var cluster = new OwnCluster(3);
         foreach (var name in new[] { "n1", "n2", "n3" })
-            await cluster.StartAsync(name, change: options => options with { Limits = options.Limits with { RequestTimeout = TimeSpan.FromMilliseconds(300) } });
+            await cluster.StartAsync(name, change: options => options with
+            {
+                Limits = options.Limits with { RequestTimeout = TimeSpan.FromMilliseconds(300) },
+            });
         await Leadership.CheckAsync(cluster.Nodes, async leader =>
         {
-            // It hears the leader and cannot send to it.
+            // The follower still receives messages from the leader, but cannot send to it.
             var follower = cluster.Nodes.First(node => node != leader);
             await cluster.CutAsync(follower, leader);
-            var failure = await Record.ExceptionAsync(() => Retry.WhileAsync(() => follower.Store.PutAsync("k", "v"), QuorumError.NoLeader));
+            var failure = await Record.ExceptionAsync(
+                () => Retry.WhileAsync(() => follower.Store.PutAsync("k", "v"), QuorumError.NoLeader));
             cluster.Network.Heal(follower, leader);
             var error = failure.ShouldBeOfType<QuorumException>();
             error.Error.ShouldBe(QuorumError.LeaderUnreachable);
@@ -154,7 +160,7 @@ public sealed class RoleTests
 
     /// <summary>The node gets messages from the leader before it has the log entry that attached this leader.</summary>
     [Fact]
-    public async Task A_new_leader_is_named_when_its_name_is_known()
+    public async Task A_new_leader_is_reported_once_its_name_is_known()
     {
         await using var cluster = await OwnCluster.StartAsync(3);
         var first = await cluster.LeaderAsync();
@@ -173,7 +179,8 @@ public sealed class RoleTests
             await cluster.CutAsync(newcomer, away);
         }
 
-        await Eventually.ShouldBeAsync(() => first.Members.Count == 5 && first.Members.All(member => !member.IsLearner), "the newcomers vote");
+        await Eventually.ShouldBeAsync(
+            () => first.Members.Count == 5 && first.Members.All(member => !member.IsLearner), "the new members are voters");
         MemberId[] gone = [.. cluster.Nodes.Where(node => node != away && !newcomers.Contains(node)).Select(node => node.Status.Self.Id)];
         await Retry.WhileAsync(() => newcomers[0].DetachAsync(gone), QuorumError.ChangeInProgress);
 
@@ -184,14 +191,16 @@ public sealed class RoleTests
             await foreach (var part in away.RoleChanges(enough.Token)) Volatile.Write(ref last, part);
         });
 
-        // The members get messages from the leader, but have no connection to answer.
+        // The isolated node now receives messages from the leader, but cannot reply yet.
         foreach (var newcomer in newcomers) cluster.Network.Heal(newcomer, away);
-        await Eventually.ShouldBeAsync(() => newcomers.Any(newcomer => newcomer.Status.Self.Id == away.Status.Leader), "it has a leader");
+        await Eventually.ShouldBeAsync(
+            () => newcomers.Any(newcomer => newcomer.Status.Self.Id == away.Status.Leader), "the leader is known");
         foreach (var newcomer in newcomers) cluster.Network.Heal(away, newcomer);
-        await Eventually.ShouldBeAsync(() => away.Members.Count == 3 && away.Leader is not null, "it follows");
+        await Eventually.ShouldBeAsync(() => away.Members.Count == 3 && away.Leader is not null, "the node has caught up");
         try
         {
-            await Eventually.ShouldBeAsync(() => Volatile.Read(ref last)?.Leader == away.Leader, "a reader of the changes gets the leader, too");
+            await Eventually.ShouldBeAsync(
+                () => Volatile.Read(ref last)?.Leader == away.Leader, "the role stream also reports the leader");
         }
         finally
         {
@@ -211,14 +220,14 @@ public sealed class RoleTests
                 await using var told = leading.Register(over.SetResult);
                 begun.SetResult();
                 await over.Task;
-                throw new TimeoutException("of the work's own");
+                throw new TimeoutException("the work failed");
             },
             () => TimeSpan.Zero, TimeProvider.System);
         var work = leaderWork.RunAsync(_ => Roles(begun.Task), CancellationToken.None);
-        (await Should.ThrowAsync<TimeoutException>(() => work.InTime())).Message.ShouldBe("of the work's own");
+        (await Should.ThrowAsync<TimeoutException>(() => work.InTime())).Message.ShouldBe("the work failed");
     }
 
-    /// <summary>A former leader without connections needs this time to cancel its own work.</summary>
+    /// <summary>The delay gives an isolated former leader time to cancel its own work.</summary>
     [Fact]
     [Trait("Issue", "16.3")]
     public async Task Work_starts_some_time_after_the_election()
@@ -232,7 +241,7 @@ public sealed class RoleTests
             },
             () => TimeSpan.FromSeconds(3), time);
         var work = leaderWork.RunAsync(_ => Roles(ended.Task), CancellationToken.None);
-        await Eventually.ShouldBeAsync(() => time.Waiting.SequenceEqual([TimeSpan.FromSeconds(3)]), "it waits");
+        await Eventually.ShouldBeAsync(() => time.Waiting.SequenceEqual([TimeSpan.FromSeconds(3)]), "the start delay is running");
         begun.Task.IsCompleted.ShouldBeFalse();
 
         time.Advance(TimeSpan.FromSeconds(3));
@@ -244,7 +253,7 @@ public sealed class RoleTests
     /// <summary>The terms of each new cluster start at 1.</summary>
     [Fact]
     [Trait("Issue", "16.3")]
-    public async Task Work_starts_although_the_node_led_another_cluster_in_the_same_term()
+    public async Task Work_starts_even_if_the_node_was_leader_of_another_cluster_in_the_same_term()
     {
         var (runs, begun) = (0, new SemaphoreSlim(0));
         var leaderWork = new LeaderWork(
@@ -269,7 +278,7 @@ public sealed class RoleTests
         }
     }
 
-    /// <summary>The node leads until the task ends.</summary>
+    /// <summary>Reports the node as the leader until the task completes.</summary>
     private static async IAsyncEnumerable<NodeRole> Roles(Task leading)
     {
         yield return new(Role.Leader, 1, null);

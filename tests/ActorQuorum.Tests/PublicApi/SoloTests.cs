@@ -10,13 +10,13 @@ public sealed class SoloTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task One_of_three_continues_alone_and_the_others_with_their_majority(bool isLeader)
+    public async Task One_of_three_nodes_goes_solo_and_the_other_two_continue_as_a_majority(bool isLeader)
     {
         await using var cluster = await DiskCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         await leader.EnqueueAsync("note", "before").InTime();
         var node = isLeader ? leader : cluster.Nodes.First(other => other != leader);
-        await Eventually.ShouldBeAsync(() => node.Status.AppliedIndex >= leader.Status.CommitIndex, "it has applied all");
+        await Eventually.ShouldBeAsync(() => node.Status.AppliedIndex >= leader.Status.CommitIndex, "the node has caught up");
         var (clusterId, term) = (node.Status.ClusterId, node.Status.Term);
 
         await node.SoloAsync().InTime();
@@ -41,7 +41,10 @@ public sealed class SoloTests
         await using var cluster = new DiskCluster(3);
         var network = new TestNetwork();
         foreach (var name in new[] { "n1", "n2", "n3" })
-            await cluster.StartAsync(name, change: options => options with { Akka = network.Settings, Election = new() { Timeout = TimeSpan.FromSeconds(1) } });
+            await cluster.StartAsync(name, change: options => options with
+            {
+                Akka = network.Settings, Election = new() { Timeout = TimeSpan.FromSeconds(1) },
+            });
         var node = await cluster.LeaderAsync();
         await node.Store.PutAsync("before", "1").InTime();
         foreach (var other in cluster.Nodes.Where(other => other != node))
@@ -50,16 +53,19 @@ public sealed class SoloTests
             network.Cut(other, node);
         }
 
-        // The first command is in the log but not committed. Then the other members stop, so the second command waits for a leader.
+        // The first command is appended but not committed. The isolated leader then steps down, so the second command waits for a
+        // leader.
         var logged = node.Store.PutAsync("logged", "1");
-        await Eventually.ShouldBeAsync(() => node.Leader is null, "it leads nobody");
+        await Eventually.ShouldBeAsync(() => node.Leader is null, "the leader steps down");
         var waiting = node.Store.PutAsync("waiting", "1");
         await node.SoloAsync().InTime();
 
         (await Should.ThrowAsync<QuorumException>(() => logged.InTime())).ShouldSatisfyAllConditions(
-            unknown => unknown.Error.ShouldBe(QuorumError.OutcomeUnknown), unknown => unknown.Message.ShouldContain("read the data before you repeat it"));
+            unknown => unknown.Error.ShouldBe(QuorumError.OutcomeUnknown),
+            unknown => unknown.Message.ShouldContain("read the data before you retry"));
         (await Should.ThrowAsync<QuorumException>(() => waiting.InTime())).ShouldSatisfyAllConditions(
-            undone => undone.Error.ShouldBe(QuorumError.NoLeader), undone => undone.Message.ShouldContain("repeat the request in a moment"));
+            undone => undone.Error.ShouldBe(QuorumError.NoLeader),
+            undone => undone.Message.ShouldContain("retry in a moment"));
         await node.Store.PutAsync("waiting", "2").InTime();
         (await KeysOf(node)).ShouldBe(["before", "logged", "waiting"]);
     }
@@ -81,11 +87,11 @@ public sealed class SoloTests
                 told.Enqueue($"ends {part.Term}");
             },
             enough.Token);
-        await Eventually.ShouldBeAsync(() => told.Count == 1, "it works");
+        await Eventually.ShouldBeAsync(() => told.Count == 1, "the work starts");
         var term = node.Status.Term;
 
         await node.SoloAsync().InTime();
-        await Eventually.ShouldBeAsync(() => told.Count == 3, "it works again");
+        await Eventually.ShouldBeAsync(() => told.Count == 3, "the work restarts");
 
         told.ShouldBe([$"begins {term}", $"ends {term}", $"begins {node.Status.Term}"]);
         work.IsCompleted.ShouldBeFalse();
@@ -137,7 +143,7 @@ public sealed class SoloTests
         await node.Store.PutAsync("before", "1").InTime();
         var clusterId = node.Status.ClusterId;
 
-        // A file has the path of the next log directory.
+        // Create a file where the next log directory should go.
         await File.WriteAllTextAsync(Path.Combine(cluster.Options("n1").DataDirectory, "log-1"), "in the way");
         (await Should.ThrowAsync<IOException>(() => node.SoloAsync().InTime())).Message.ShouldContain("continues with the old data");
 
@@ -152,7 +158,10 @@ public sealed class SoloTests
     {
         await using var cluster = new DiskCluster(1);
         var starts = 0;
-        var network = new TestNetwork { Listening = () => ++starts == 2 ? Task.FromException(new IOException("another process uses the port")) : Task.CompletedTask };
+        var network = new TestNetwork
+        {
+            Listening = () => ++starts == 2 ? Task.FromException(new IOException("another process uses the port")) : Task.CompletedTask,
+        };
         var node = await cluster.StartAsync("n1", change: options => options with { Akka = network.Settings });
         await node.Store.PutAsync("before", "1").InTime();
         var clusterId = node.Status.ClusterId;
@@ -184,7 +193,7 @@ public sealed class SoloTests
     }
 
     [Fact]
-    public async Task Requests_between_two_instances_fail_at_once()
+    public async Task Requests_fail_immediately_while_the_node_restarts()
     {
         await using var cluster = new DiskCluster(1);
         var (starts, isBetween, go) = (0, new TaskCompletionSource(), new TaskCompletionSource());
@@ -229,7 +238,8 @@ public sealed class SoloTests
         var node = cluster["n3"];
         await node.Store.PutAsync("before", "1").InTime();
         var clusterId = node.Status.ClusterId;
-        (await Should.ThrowAsync<InvalidOperationException>(() => node.ResetAsync())).Message.ShouldContain("shares its cluster with other members (n1, n2)");
+        (await Should.ThrowAsync<InvalidOperationException>(() => node.ResetAsync()))
+            .Message.ShouldContain("shares its cluster with other members (n1, n2)");
         await node.Store.PutAsync("before", "2").InTime();
         await node.SoloAsync().InTime();
         await node.Store.PutAsync("mine", "1").InTime();
@@ -237,7 +247,7 @@ public sealed class SoloTests
         await node.ResetAsync().InTime();
 
         node.Status.ClusterId.ShouldBe(clusterId);
-        await Eventually.ShouldBeAsync(() => node.Status.CanVote, "it is bound");
+        await Eventually.ShouldBeAsync(() => node.Status.CanVote, "the node can vote again");
         await node.Store.PutAsync("after", "1").InTime();
         (await KeysOf(node)).ShouldBe(["after", "before"]);
 
@@ -252,8 +262,11 @@ public sealed class SoloTests
     public async Task A_reset_node_without_other_members_does_not_found_a_cluster()
     {
         await using var cluster = new DiskCluster(1);
-        var node = await cluster.StartAsync("n1", change: options => options with { Limits = options.Limits with { RequestTimeout = TimeSpan.FromSeconds(5) } });
-        await Eventually.ShouldBeAsync(() => node.Role == Role.Leader, "it leads");
+        var node = await cluster.StartAsync("n1", change: options => options with
+        {
+            Limits = options.Limits with { RequestTimeout = TimeSpan.FromSeconds(5) },
+        });
+        await Eventually.ShouldBeAsync(() => node.Role == Role.Leader, "the node is the leader");
         await node.Store.PutAsync("before", "1").InTime();
 
         await node.ResetAsync().InTime();

@@ -14,7 +14,7 @@ public sealed class StoreTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task Texts_and_bytes_are_put_read_and_deleted()
+    public async Task Strings_and_bytes_are_put_read_and_deleted()
     {
         (await Store.GetAsync("a").InTime()).ShouldBeNull();
         (await Store.PutAsync("a", "1").InTime()).ShouldBe(2);
@@ -81,5 +81,6 @@ public sealed class StoreTests : IAsyncLifetime
         Should.Throw<ArgumentException>(() => StoreRange.Between("a", ""));
     }
 
-    private async Task<IReadOnlyList<string>> Keys(StoreRange range) => [.. (await Store.RangeAsync(range)).Entries.Select(entry => entry.Key.ToString())];
+    private async Task<IReadOnlyList<string>> Keys(StoreRange range) =>
+        [.. (await Store.RangeAsync(range)).Entries.Select(entry => entry.Key.ToString())];
 }

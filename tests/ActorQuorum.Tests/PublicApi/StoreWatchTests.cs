@@ -53,7 +53,8 @@ public sealed class StoreWatchTests : IAsyncLifetime
         for (var i = 0; i < 5; i++) await leader.Store.PutAsync("a", $"{i}").InTime();
         await leader.ProposeAsync(TestKit.Cluster.StoredText.Compact(4)).InTime();
         await AppliedAsync(leader);
-        var compacted = await Should.ThrowAsync<CompactedException>(() => NextAsync(leader.Store.WatchAsync(StoreRange.All, 3).GetAsyncEnumerator()));
+        var compacted = await Should.ThrowAsync<CompactedException>(
+            () => NextAsync(leader.Store.WatchAsync(StoreRange.All, 3).GetAsyncEnumerator()));
         compacted.CompactedRevision.ShouldBe(4);
 
         var waiting = NextAsync(leader.Store.WatchAsync(StoreRange.All).GetAsyncEnumerator());
@@ -65,12 +66,13 @@ public sealed class StoreWatchTests : IAsyncLifetime
     public async Task A_cancelled_watch_ends()
     {
         using var cancellation = new CancellationTokenSource();
-        var waiting = NextAsync(_cluster["n1"].Store.WatchAsync(StoreRange.Of("a"), cancellationToken: cancellation.Token).GetAsyncEnumerator());
+        var waiting = NextAsync(
+            _cluster["n1"].Store.WatchAsync(StoreRange.Of("a"), cancellationToken: cancellation.Token).GetAsyncEnumerator());
         await cancellation.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => waiting);
     }
 
-    /// <summary>Waits until a node has applied all earlier writes, because a watch begins at the state of its own node.</summary>
+    /// <summary>Waits until a node has applied all earlier writes, because a watch starts from the node's local state.</summary>
     private static Task<StoreEntry?> AppliedAsync(QuorumNode node) => node.Store.GetAsync("a").InTime();
 
     private static async Task<StoreChanges> NextAsync(IAsyncEnumerator<StoreChanges> changes)

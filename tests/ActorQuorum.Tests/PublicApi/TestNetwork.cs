@@ -57,7 +57,7 @@ internal sealed class TestNetwork
             var connection = new Connection(await base.Associate(remoteAddress));
             _network._connections.Add(connection);
 
-            // A cut at the same time did not find this connection.
+            // A concurrent Cut may have missed this connection.
             if (_network._cuts.ContainsKey(way)) connection.Break();
             return connection;
         }
@@ -78,10 +78,12 @@ internal sealed class TestNetwork
             _inner.Disassociate();
 #pragma warning restore CS0618
 
-            // Akka hears of it as soon as it has opened its end.
+            // Notify Akka as soon as it has registered its read handler.
             _ = ReadHandlerSource.Task.ContinueWith(
                 reader => reader.Result.Notify(new Disassociated(DisassociateInfo.Unknown)),
-                CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default);
         }
 
         public override bool Write(ByteString payload) => _inner.Write(payload);

@@ -12,7 +12,7 @@ namespace ActorQuorum.Tests.Remoting;
 public class BallotEncodingTests
 {
     [Fact]
-    public void A_ballot_of_another_group_or_without_a_message_is_refused()
+    public void A_ballot_for_another_group_or_without_a_message_is_refused()
     {
         Refused(new Wire.Ballot { Group = 1, Beat = new() }).ShouldContain("group 1");
         Refused(new Wire.Ballot()).ShouldContain("unknown kind of message");
@@ -31,25 +31,25 @@ public class BallotEncodingTests
     }
 
     [Theory]
-    [InlineData("nobody")]
+    [InlineData("no id")]
     [InlineData("no name")]
     [InlineData("long name")]
     [InlineData("control")]
     [InlineData("port")]
-    [InlineData("unborn")]
+    [InlineData("no start time")]
     [InlineData("host")]
     [InlineData("long host")]
-    public void An_impossible_member_is_refused(string what)
+    public void An_invalid_member_is_refused(string what)
     {
         var contact = Contact(1);
         (what switch
         {
-            "nobody" => (Action)(() => contact.Id = 0),
+            "no id" => (Action)(() => contact.Id = 0),
             "no name" => () => contact.Name = string.Empty,
             "long name" => () => contact.Name = new string('x', VotingOptions.NameLength + 1),
             "control" => () => contact.Name = "a\nb",
             "port" => () => contact.Port = 65536,
-            "unborn" => () => contact.BirthMs = 0,
+            "no start time" => () => contact.BirthMs = 0,
             "host" => () => contact.Host = "a host",
             _ => () => contact.Host = new string('h', PeerContact.HostLimitBytes + 1),
         })();
@@ -77,9 +77,11 @@ public class BallotEncodingTests
     {
         var members = Enumerable.Range(1, 1000).Select(i => new RosterEntry(
             new VotingMember(
-                new MemberId((ulong)i), new string('ノ', VotingOptions.NameLength), new string('h', PeerContact.HostLimitBytes), ushort.MaxValue, 1L << 50),
+                new MemberId((ulong)i), new string('ノ', VotingOptions.NameLength), new string('h', PeerContact.HostLimitBytes),
+                ushort.MaxValue, 1L << 50),
             1L << 50));
-        var told = new RosterUpdate(Header.From, Header.To, 1, TimeSpan.Zero, VotingEpoch.None, ClaimState.Acting, new Roster(default, [.. members], []));
+        var told = new RosterUpdate(
+            Header.From, Header.To, 1, TimeSpan.Zero, VotingEpoch.None, ClaimState.Acting, new Roster(default, [.. members], []));
         MessageEncoding.Fits(new Ballot(told), 2 << 20).ShouldBeTrue();
     }
 

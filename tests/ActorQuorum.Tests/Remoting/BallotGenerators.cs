@@ -13,7 +13,9 @@ namespace ActorQuorum.Tests.Remoting;
 internal static class BallotGenerators
 {
     private static readonly Gen<long> Number = Gen.OneOf(
-        Gen.Constant(0L), Gen.Choose(1, 200).Select(n => (long)n), Gen.Choose(0, 1 << 20).Select(n => (long)MessageEncoding.NumberLimit - 1 - n));
+        Gen.Constant(0L),
+        Gen.Choose(1, 200).Select(n => (long)n),
+        Gen.Choose(0, 1 << 20).Select(n => (long)MessageEncoding.NumberLimit - 1 - n));
 
     private static readonly Gen<ulong> Raw =
         from high in Gen.Choose(int.MinValue, int.MaxValue)
@@ -24,7 +26,8 @@ internal static class BallotGenerators
     private static readonly Gen<bool> Flag = Gen.Elements(true, false);
 
     private static readonly Gen<string> Name = Gen.Elements(
-        "a", "Knoten größer", "узел-7", "ノード", "نود", "🙂🙃", new string('ノ', VotingOptions.NameLength), string.Concat(Enumerable.Repeat("🙂", 150)));
+        "a", "Knoten größer", "узел-7", "ノード", "نود", "🙂🙃",
+        new string('ノ', VotingOptions.NameLength), string.Concat(Enumerable.Repeat("🙂", 150)));
 
     public static Gen<VotingMember> Member =>
         from id in Raw
@@ -35,17 +38,23 @@ internal static class BallotGenerators
         select new VotingMember(new MemberId(Math.Max(1, id)), name, host, port, Math.Max(1, birth));
 
     public static Gen<Ballot> Any { get; } = Gen.OneOf(
-        Told(from n in Number.ListOf(8) from since in Number from epoch in Epoch from ids in Raw.ListOf(4) from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
-             from metric in Gen.Elements(Enum.GetValues<VotingMetric>()) from participation in Gen.Elements(Enum.GetValues<Participation>())
+        Told(from n in Number.ListOf(8) from since in Number from epoch in Epoch from ids in Raw.ListOf(4)
+             from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
+             from metric in Gen.Elements(Enum.GetValues<VotingMetric>())
+             from participation in Gen.Elements(Enum.GetValues<Participation>())
              select new Beat(
-                 Header.From, Header.To, n[0], new TimeSpan(n[1]), new TimeSpan(n[2]), epoch, new MemberId(ids[0]), claimState, new RosterStamp(n[3], n[4]),
+                 Header.From, Header.To, n[0], new TimeSpan(n[1]), new TimeSpan(n[2]), epoch,
+                 new MemberId(ids[0]), claimState, new RosterStamp(n[3], n[4]),
                  new MemberId(ids[1]), metric, n[5], new FormationId(n[6], ids[2]), since, participation, ids[3])),
-        Told(from n in Number.ListOf(4) from epoch in Epoch from claimState in Gen.Elements(Enum.GetValues<ClaimState>()) from members in Member.ListOf()
+        Told(from n in Number.ListOf(4) from epoch in Epoch from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
+             from members in Member.ListOf()
              from before in Raw.ListOf()
-             let ordered = members.DistinctBy(m => m.Id).OrderBy(m => m.Id).Select((m, i) => new RosterEntry(m, (n[0] % 1000) + i)).ToImmutableArray()
+             let ordered = members.DistinctBy(m => m.Id).OrderBy(m => m.Id)
+                 .Select((m, i) => new RosterEntry(m, (n[0] % 1000) + i)).ToImmutableArray()
              let former = before.Where(id => id != 0).Distinct().Order().Select(id => new MemberId(id)).ToImmutableArray()
              select new RosterUpdate(
-                 Header.From, Header.To, n[0], new TimeSpan(n[1]), epoch, claimState, new Roster(new RosterStamp(n[2], n[3]), ordered, former))),
+                 Header.From, Header.To, n[0], new TimeSpan(n[1]), epoch, claimState,
+                 new Roster(new RosterStamp(n[2], n[3]), ordered, former))),
         Told(from members in Member.ListOf() select new ContactList(Header.From, Header.To, [.. members])),
         Told(from epoch in Epoch from was in Flag from counter in Number select new Goodbye(Header.From, Header.To, epoch, was, counter)),
         Gen.Constant(new Ballot(new GoodbyeAcknowledged(Header.From, Header.To))),

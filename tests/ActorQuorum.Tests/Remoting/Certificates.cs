@@ -4,17 +4,17 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>Authorities and members' certificates in a temporary directory.</summary>
+/// <summary>Creates certificate authorities and member certificates in a temporary directory.</summary>
 internal sealed class Certificates : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-tls-");
 
     public void Dispose() => _directory.Delete(recursive: true);
 
-    /// <summary>The settings of a member whose certificate names an address.</summary>
-    /// <param name="authority">The authority that the member trusts.</param>
-    /// <param name="address">The address.</param>
-    /// <param name="signer">An intermediate authority that signs the certificate, and is in the member's file; null for none.</param>
+    /// <summary>Returns the TLS settings for a member with a newly issued certificate.</summary>
+    /// <param name="authority">The certificate authority that the member trusts.</param>
+    /// <param name="address">The IP address that the certificate is issued for.</param>
+    /// <param name="signer">An optional intermediate CA that signs the certificate and is included in the member's file.</param>
     public string Settings(X509Certificate2 authority, string address = "127.0.0.1", X509Certificate2? signer = null)
     {
         using var certificate = Member(signer ?? authority, address);

@@ -11,7 +11,7 @@ public sealed class DialBackoffTests
     private readonly ManualTime _time = new();
 
     [Fact]
-    public async Task The_delay_doubles_up_to_a_limit_and_ends_with_a_connection()
+    public async Task The_delay_doubles_up_to_a_limit_and_is_reset_by_a_connection()
     {
         var backoff = new DialBackoff(_time);
         backoff.WaitAsync(s_member, default).IsCompleted.ShouldBeTrue();
@@ -42,7 +42,7 @@ public sealed class DialBackoffTests
     }
 
     [Fact]
-    public async Task A_stopped_member_is_called_less_and_less_often()
+    public async Task A_stopped_member_is_dialed_less_and_less_often()
     {
         await using var systems = new NodeSystems();
         var system = systems.Create();
@@ -52,9 +52,10 @@ public sealed class DialBackoffTests
             () =>
             {
                 absent.Tell("hello");
-                return systems.Loggers.Lines.Count(line => line.Contains("Tried to associate with unreachable", StringComparison.Ordinal)) >= 6;
+                return systems.Loggers.Lines
+                    .Count(line => line.Contains("Tried to associate with unreachable", StringComparison.Ordinal)) >= 6;
             },
-            "it is dialled six times");
+            "six connection attempts are made");
 
         TimeProvider.System.GetElapsedTime(start).ShouldBeGreaterThan(TimeSpan.FromMilliseconds(50 + 100 + 200 + 400 + 500 - 50));
     }

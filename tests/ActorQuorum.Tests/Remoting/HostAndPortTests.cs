@@ -8,7 +8,7 @@ public sealed class HostAndPortTests
     [InlineData("127.0.0.1:7101", "127.0.0.1", 7101)]
     [InlineData("node-1.example:1", "node-1.example", 1)]
     [InlineData("[::1]:65535", "::1", 65535)]
-    public void An_address_is_the_same_after_reading_and_writing(string text, string host, int port)
+    public void An_address_round_trips_through_its_text_form(string text, string host, int port)
     {
         var address = HostAndPort.Parse(text);
         address.ShouldBe(new HostAndPort(host, port));

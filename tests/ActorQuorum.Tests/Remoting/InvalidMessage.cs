@@ -4,7 +4,7 @@ using Akka.Serialization;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>Invalid bytes in the form of a message from a member.</summary>
+/// <summary>Serializes to invalid bytes that claim to be a message from a member.</summary>
 internal sealed record InvalidMessage
 {
     public const string Settings = """

@@ -17,7 +17,8 @@ public class MessageEncodingTests
 {
     private static readonly Config Runs = Config.QuickThrowOnFailure.WithMaxTest(1000);
 
-    private static readonly string[] Kinds = ["AE", "AR", "HB", "HR", "RV", "VR", "TN", "IN", "FW", "FR", "PW", "PT", "SO", "SC", "SP", "BA", "HI"];
+    private static readonly string[] Kinds =
+        ["AE", "AR", "HB", "HR", "RV", "VR", "TN", "IN", "FW", "FR", "PW", "PT", "SO", "SC", "SP", "BA", "HI"];
 
     private static Gen<PeerMessage> Every => Gen.OneOf(Any, BallotGenerators.Any.Select(ballot => (PeerMessage)ballot));
 
@@ -26,7 +27,7 @@ public class MessageEncodingTests
         Check.One(Runs, Prop.ForAll(Every.ToArbitrary(), message => MessageText.Of(RoundTrip(message)) == MessageText.Of(message)));
 
     [Fact]
-    public void The_generators_draw_every_kind_of_message()
+    public void The_generators_produce_every_kind_of_message()
     {
         var drawn = Every.Sample(4000).Select(KindOf).ToHashSet();
         var kinds = new[] { typeof(PeerMessage), typeof(RaftMessage), typeof(VotingMessage) }
@@ -61,7 +62,8 @@ public class MessageEncodingTests
     {
         Golden(new Consensus(new Heartbeat(0, Header.From, Header.To, 3, Header.Incarnation, 9, 300) { Session = 1, Founding = 2 }))
             .ShouldBe("HB 1003180920AC022801310200000000000000");
-        Golden(new Consensus(new AppendEntries(0, Header.From, Header.To, 3, Header.Incarnation, 4, 2, [new Entry(5, 3, EntryKind.Command, new byte[] { 0xAB })], 4)))
+        Golden(new Consensus(new AppendEntries(
+            0, Header.From, Header.To, 3, Header.Incarnation, 4, 2, [new Entry(5, 3, EntryKind.Command, new byte[] { 0xAB })], 4)))
             .ShouldBe("AE 1003180420022804320908051003180122" + "01AB");
         Golden(new Forward(7, RequestKind.Query, new byte[] { 1, 2 }, TimeSpan.FromTicks(5))).ShouldBe("FW 080710011A0201022005");
         Golden(new ForwardReply(7, null, QuorumError.Refused, "no")).ShouldBe("FR 0807181322026E6F");
@@ -70,7 +72,8 @@ public class MessageEncodingTests
         Convert.ToHexString(MessageEncoding.EncodeHeader(Header)).ShouldBe(
             "2F0802" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000");
 
-        static string Golden(PeerMessage message) => $"{MessageEncoding.KindOf(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";
+        static string Golden(PeerMessage message) =>
+            $"{MessageEncoding.KindOf(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";
     }
 
     [Fact]
@@ -126,7 +129,7 @@ public class MessageEncodingTests
     }
 
     [Fact]
-    public void Entries_that_do_not_follow_each_other_are_refused()
+    public void Entries_that_are_not_consecutive_are_refused()
     {
         Refused("AE", Appends(4, 2, (6, 2))).ShouldContain("cannot follow");
         Refused("AE", Appends(4, 2, (5, 2), (7, 2))).ShouldContain("cannot follow");
@@ -139,10 +142,11 @@ public class MessageEncodingTests
     }
 
     [Fact]
-    public void A_view_with_impossible_members_is_refused()
+    public void A_view_with_invalid_members_is_refused()
     {
         Refused("IN", new Wire.Introduction { View = { new Wire.Member() } }).ShouldContain("without an id");
-        Refused("IN", new Wire.Introduction { View = { new Wire.Member { Id = 1 }, new Wire.Member { Id = 1 } } }).ShouldContain("duplicate member");
+        Refused("IN", new Wire.Introduction { View = { new Wire.Member { Id = 1 }, new Wire.Member { Id = 1 } } })
+            .ShouldContain("duplicate member");
         var many = Enumerable.Range(1, MessageEncoding.MemberLimit + 1).Select(i => new Wire.Member { Id = (ulong)i });
         Refused("IN", new Wire.Introduction { View = { many } }).ShouldContain("more than 1024");
         Refused("IN", new Wire.Introduction { Contact = new() { Name = new string('x', 256) } }).ShouldContain("exceeds 255 bytes");
@@ -159,7 +163,7 @@ public class MessageEncodingTests
 
     [Fact]
     [Trait("Row", "CO-2")]
-    public void Bad_names_of_processors_are_refused()
+    public void Invalid_processor_names_are_refused()
     {
         Refused("PT", Told("with space")).ShouldContain("not the name of a processor");
         Refused("PT", Told("")).ShouldContain("not the name");
@@ -192,7 +196,7 @@ public class MessageEncodingTests
         }));
 
     [Fact]
-    public void A_timeout_beyond_the_limits_is_adjusted()
+    public void A_timeout_out_of_range_is_clamped()
     {
         Timeout(TimeSpan.MaxValue).ShouldBe(MessageEncoding.TimeoutLimit);
         Timeout(TimeSpan.FromSeconds(-1)).ShouldBe(TimeSpan.Zero);
@@ -209,14 +213,18 @@ public class MessageEncodingTests
         read.Payload.ToArray().ShouldBe([1, 2, 3]);
     }
 
-    private static PeerMessage RoundTrip(PeerMessage message) => Decode(MessageEncoding.KindOf(message), MessageEncoding.Encode([], message));
+    private static PeerMessage RoundTrip(PeerMessage message) =>
+        Decode(MessageEncoding.KindOf(message), MessageEncoding.Encode([], message));
 
     private static PeerMessage Decode(string kind, byte[] bytes) => MessageEncoding.Decode(kind, Header, bytes);
 
     private static Wire.AppendEntries Appends(int previous, int previousTerm, params (int Index, int Term)[] entries) => new()
     {
         Term = 4, PreviousIndex = (ulong)previous, PreviousTerm = (ulong)previousTerm,
-        Entries = { entries.Select(e => new Wire.Entry { Index = (ulong)e.Index, Term = (ulong)e.Term, Payload = ByteString.CopyFrom(1, 2) }) },
+        Entries =
+        {
+            entries.Select(e => new Wire.Entry { Index = (ulong)e.Index, Term = (ulong)e.Term, Payload = ByteString.CopyFrom(1, 2) }),
+        },
     };
 
     private static bool DecodesOrRefuses(string kind, byte[] bytes)

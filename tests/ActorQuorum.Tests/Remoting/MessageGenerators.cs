@@ -68,7 +68,8 @@ internal static class MessageGenerators
         Gen.Constant((PeerMessage)SpaceShortage.Instance),
         from number in Number from index in Number from revision in Number from compacted in Number from auth in Number
         select (PeerMessage)new DigestRequest(number, index, revision, compacted - 1, auth),
-        from number in Number from hash in Number from isKnown in Gen.Elements(true, false) select (PeerMessage)new DigestReply(number, isKnown ? (ulong)hash : null),
+        from number in Number from hash in Number from isKnown in Gen.Elements(true, false)
+        select (PeerMessage)new DigestReply(number, isKnown ? (ulong)hash : null),
         from number in Number select (PeerMessage)new DigestMismatch(number),
         from number in Number select (PeerMessage)new ProcessorsRequest(Math.Max(1, number)),
         from number in Number from names in Names select (PeerMessage)new ProcessorsReply(number, names),
@@ -76,7 +77,8 @@ internal static class MessageGenerators
         from number in Number from summary in Summaries select (PeerMessage)new SummaryReply(number, summary));
 
     private static Gen<NodeSummary> Summaries =>
-        from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.VersionLimit)) from role in Gen.Elements(Enum.GetValues<Role>())
+        from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.VersionLimit))
+        from role in Gen.Elements(Enum.GetValues<Role>())
         from term in Number from leader in Founding from canVote in Flag from commit in Number from uptime in Gen.Choose(0, int.MaxValue)
         from free in Gen.Elements<long?>(null, 0, 1L << 40) from size in Number from elections in Elections.ListOf()
         select new NodeSummary
@@ -89,13 +91,16 @@ internal static class MessageGenerators
         };
 
     private static Gen<ElectionRecord> Elections =>
-        from term in Number from leader in Founding from age in Gen.Choose(0, int.MaxValue) from cause in Gen.Elements(Enum.GetValues<ElectionCause>())
+        from term in Number from leader in Founding from age in Gen.Choose(0, int.MaxValue)
+        from cause in Gen.Elements(Enum.GetValues<ElectionCause>())
         from previous in Founding from silence in Gen.Choose(0, int.MaxValue)
-        select new ElectionRecord(term, new(leader), TimeSpan.FromMilliseconds(age), cause, new(previous), TimeSpan.FromMilliseconds(silence));
+        select new ElectionRecord(
+            term, new(leader), TimeSpan.FromMilliseconds(age), cause, new(previous), TimeSpan.FromMilliseconds(silence));
 
     private static Gen<Forward> Forwards =>
         from id in Number from kind in Gen.Elements(Enum.GetValues<RequestKind>()) from payload in Payload
-        from timeout in Gen.OneOf(Gen.Constant(0L), Gen.Choose(0, int.MaxValue).Select(n => (long)n), Gen.Constant(MessageEncoding.TimeoutLimit.Ticks))
+        from timeout in Gen.OneOf(
+            Gen.Constant(0L), Gen.Choose(0, int.MaxValue).Select(n => (long)n), Gen.Constant(MessageEncoding.TimeoutLimit.Ticks))
         select new Forward(id, kind, payload, new TimeSpan(timeout));
 
     private static Gen<ForwardReply> Replies => Gen.OneOf(
@@ -135,7 +140,9 @@ internal static class MessageGenerators
         from phase in Gen.Elements(Enum.GetValues<FoundingPhase>())
         from ids in Id.ListOf()
         from bound in Flag
-        from contact in Gen.Elements(null, MemberContact.Unknown, new MemberContact("n1", "größer:7101", ""), new MemberContact("", "", new string('x', 255)))
+        from contact in Gen.Elements(
+            null, MemberContact.Unknown, new MemberContact("n1", "größer:7101", ""),
+            new MemberContact("", "", new string('x', 255)))
         let view = ids.Distinct().Select((id, i) => new Voter(new MemberId(id), bound ? ~id : 0)).ToImmutableArray()
         select new Introduction(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, phase, view) { Contact = contact };
 

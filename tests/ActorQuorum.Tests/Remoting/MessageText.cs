@@ -5,17 +5,19 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>Records compare memory and arrays by reference. Their texts, with all contents, compare by value.</summary>
+/// <summary>Formats messages with all their contents for comparison, because records compare memory and arrays by reference.</summary>
 internal static class MessageText
 {
     public static string Of(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries m } =>
-            $"{m with { Entries = [] }} {string.Join(' ', m.Entries.Select(e => $"{e.Index} {e.Term} {e.Kind} {Convert.ToHexString(e.Payload.Span)}"))}",
+            $"{m with { Entries = [] }} "
+            + string.Join(' ', m.Entries.Select(e => $"{e.Index} {e.Term} {e.Kind} {Convert.ToHexString(e.Payload.Span)}")),
         Consensus { Message: Introduction m } => $"{m with { View = [] }} {string.Join(' ', m.View)}",
         Forward m => $"{m with { Payload = default }} {Convert.ToHexString(m.Payload.Span)}",
         ForwardReply { Result: { } r } m =>
-            $"{m with { Result = r with { Payload = default } }} {r.Error is null} {m.Detail is null} {Convert.ToHexString(r.Payload.Span)}",
+            $"{m with { Result = r with { Payload = default } }} {r.Error is null} {m.Detail is null} "
+            + $"{Convert.ToHexString(r.Payload.Span)}",
         ForwardReply m => $"{m} {m.Detail is null}",
         RequestBatch m => string.Join('\n', [.. m.Forwards.Select(Of), "", .. m.Replies.Select(Of)]),
         SnapshotChunk m => $"{m with { Bytes = default }} {Convert.ToHexString(m.Bytes.Span)}",
@@ -31,7 +33,8 @@ internal static class MessageText
     private static string Of(VotingMessage message) => message switch
     {
         RosterUpdate m =>
-            $"{m with { Roster = Roster.Empty }} {m.Roster.Stamp} {string.Join(' ', m.Roster.Members.Select(e => $"{Of(e.Member)} {e.Since}"))} "
+            $"{m with { Roster = Roster.Empty }} {m.Roster.Stamp} "
+            + $"{string.Join(' ', m.Roster.Members.Select(e => $"{Of(e.Member)} {e.Since}"))} "
             + string.Join(' ', m.Roster.Before),
         ContactList m => $"{m with { Contacts = [] }} {string.Join(' ', m.Contacts.Select(Of))}",
         Refusal m => $"{m with { Holder = null }} {(m.Holder is { } holder ? Of(holder) : "nobody")}",

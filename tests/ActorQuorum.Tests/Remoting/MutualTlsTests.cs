@@ -17,7 +17,7 @@ public sealed class MutualTlsTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Fact]
-    public async Task Members_with_certificates_of_one_authority_exchange_messages()
+    public async Task Members_with_certificates_from_the_same_CA_exchange_messages()
     {
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
@@ -27,7 +27,7 @@ public sealed class MutualTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Members_with_certificates_of_intermediate_authorities_exchange_messages()
+    public async Task Members_with_certificates_from_intermediate_CAs_exchange_messages()
     {
         await using var systems = new NodeSystems();
         using var root = Certificates.Authority("root");
@@ -40,7 +40,7 @@ public sealed class MutualTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_is_refused_and_both_members_continue()
+    public async Task A_certificate_from_another_CA_is_refused_and_both_members_continue()
     {
         await using var systems = new NodeSystems();
         using var ours = Certificates.Authority("ours");
@@ -51,7 +51,7 @@ public sealed class MutualTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_certificate_of_a_user_is_refused()
+    public async Task A_user_certificate_is_refused()
     {
         await using var systems = new NodeSystems();
         var (from, until) = (DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
@@ -80,7 +80,8 @@ public sealed class MutualTlsTests : IDisposable
         using var expired = authority.IssueForNode("n2", ["127.0.0.1"], from, from.AddDays(1));
         var member = systems.Create(_certificates.Settings(authority.Certificate, valid));
         await TurnedAwayAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, expired)), member);
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("its certificate has expired or is not valid yet"), "the reason is logged");
+        await Eventually.ShouldBeAsync(
+            () => systems.Loggers.Has("its certificate has expired or is not valid yet"), "the reason is logged");
     }
 
     [Fact]
@@ -108,21 +109,23 @@ public sealed class MutualTlsTests : IDisposable
         static string[] FilesOf(string settings) => [.. settings.Split('"').Where(Path.IsPathRooted)];
     }
 
-    /// <summary>The ids of a cluster are not secret, because every client gets them.</summary>
+    /// <summary>Cluster and member ids are not secret, because every client receives them.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_stranger_without_a_certificate_is_refused_although_it_knows_all_ids(bool hasCertificate)
+    public async Task A_peer_without_a_trusted_certificate_is_refused_even_if_it_knows_all_ids(bool hasCertificate)
     {
         await using var systems = new NodeSystems();
         using var ours = Certificates.Authority("ours");
         using var theirs = Certificates.Authority("theirs");
-        var member = new TestMember(systems, 1, change: options => options with { AcceptsUnknownPeers = () => true }, akka: _certificates.Settings(ours));
+        var member = new TestMember(
+            systems, 1, change: options => options with { AcceptsUnknownPeers = () => true }, akka: _certificates.Settings(ours));
         var stranger = new TestMember(systems, 2, akka: hasCertificate ? _certificates.Settings(theirs) : "");
         stranger.Peers.Connect(member.Id, member.Address);
         stranger.Peers.Send(stranger.Heartbeat(member)).ShouldBeTrue();
         await Eventually.ShouldBeAsync(
-            () => systems.Loggers.Has("Closed a connection from 127.0.0.1") || systems.Loggers.Has("the TLS handshake failed"), "the stranger is refused");
+            () => systems.Loggers.Has("Closed a connection from 127.0.0.1") || systems.Loggers.Has("the TLS handshake failed"),
+            "the unknown peer is refused");
         member.Heard.ShouldBeEmpty();
         member.Refused.ShouldBe(0);
         member.Peers.Send(member.Heartbeat(stranger)).ShouldBeFalse();
@@ -134,11 +137,11 @@ public sealed class MutualTlsTests : IDisposable
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
         await RefusedAsync(systems.Create(_certificates.Settings(authority)));
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "it is logged");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "the refusal is logged");
     }
 
     [Fact]
-    public async Task The_dates_in_bad_certificates_do_not_fill_the_log()
+    public async Task Expired_certificates_with_different_dates_are_logged_only_once()
     {
         await using var systems = new NodeSystems();
         var from = DateTimeOffset.UtcNow.AddDays(-9);
@@ -151,7 +154,7 @@ public sealed class MutualTlsTests : IDisposable
             await RefusedAsync(member, expired);
         }
 
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "it is logged");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "the refusal is logged");
         systems.Loggers.Lines.Count(line => line.Contains("Closed a connection from 127.0.0.1", StringComparison.Ordinal)).ShouldBe(1);
     }
 
@@ -161,7 +164,7 @@ public sealed class MutualTlsTests : IDisposable
     [InlineData("authority.path = \"no.crt\"", "akka.remote.socket.tls.authority.path cannot be read from \"no.crt\"")]
     [InlineData("certificate.password = \"wrong\"", "akka.remote.socket.tls.certificate.path cannot be read")]
     [InlineData("enabled = off", "set akka.remote.socket.tls.enabled = on")]
-    public async Task An_invalid_setting_is_named(string setting, string problem)
+    public async Task An_invalid_setting_is_reported(string setting, string problem)
     {
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
@@ -174,12 +177,13 @@ public sealed class MutualTlsTests : IDisposable
     {
         using var client = new TcpClient();
         await client.ConnectAsync(EndPointOf(member));
-#pragma warning disable CA5359 // This test is about the certificate of the client.
+#pragma warning disable CA5359 // This test checks only the client certificate.
         await using var stream = new SslStream(client.GetStream(), false, (_, _, _, _) => true);
 #pragma warning restore CA5359
         var options = new SslClientAuthenticationOptions
         {
-            TargetHost = "127.0.0.1", ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
+            TargetHost = "127.0.0.1",
+            ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
         };
         await Should.ThrowAsync<Exception>(async () =>
         {

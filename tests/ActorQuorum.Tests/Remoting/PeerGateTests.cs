@@ -24,11 +24,13 @@ public class PeerGateTests
     }
 
     [Fact]
-    public void Each_failed_check_names_the_setting_to_compare()
+    public void Each_failed_check_mentions_the_setting_to_compare()
     {
-        Refused(Good with { ProtocolVersion = 1 }, PeerRefusal.ProtocolVersion).ShouldContain("n2 at 10.0.0.2:7102 uses version 1. Run the same release");
+        Refused(Good with { ProtocolVersion = 1 }, PeerRefusal.ProtocolVersion)
+            .ShouldContain("n2 at 10.0.0.2:7102 uses version 1. Run the same release");
         Refused(Good with { ClusterId = 0xD }, PeerRefusal.Cluster).ShouldContain("Compare cluster.id");
-        Refused(Good with { To = new MemberId(9) }, PeerRefusal.WrongReceiver).ShouldContain("not member 9. Compare the members' peer addresses");
+        Refused(Good with { To = new MemberId(9) }, PeerRefusal.WrongReceiver)
+            .ShouldContain("not member 9. Compare the members' peer addresses");
         Refused(Good with { From = new MemberId(1) }, PeerRefusal.SameMember).ShouldContain("compare node.name");
         Refused(Good with { Incarnation = 0 }, PeerRefusal.Malformed).ShouldContain("no incarnation");
 
@@ -51,7 +53,8 @@ public class PeerGateTests
     {
         var self = Self with { AcceptsUnknownPeers = () => true };
         Validate(self, Good with { Contact = null }, PeerRefusal.NoContact);
-        Validate(self, Good with { Contact = Good.Contact! with { Host = "a host" } }, PeerRefusal.Malformed).ShouldContain("address is invalid");
+        Validate(self, Good with { Contact = Good.Contact! with { Host = "a host" } }, PeerRefusal.Malformed)
+            .ShouldContain("address is invalid");
         Validate(self, Good with { Contact = Good.Contact! with { Host = "" } }, PeerRefusal.Malformed);
         Validate(self, Good with { Contact = Good.Contact! with { Port = 70_000 } }, PeerRefusal.Malformed);
         Validate(self, Good with { From = MemberId.None }, PeerRefusal.NotAMember);
@@ -67,8 +70,10 @@ public class PeerGateTests
     }
 
     [Fact]
-    public void A_name_from_another_node_cannot_forge_a_line_of_the_log() =>
-        Validate(Self, Good with { ClusterId = 1, Contact = Good.Contact! with { Name = "a\nb" + new string('x', 1000) } }, PeerRefusal.Cluster)
+    public void A_name_from_another_node_cannot_forge_a_log_line() =>
+        Validate(
+                Self, Good with { ClusterId = 1, Contact = Good.Contact! with { Name = "a\nb" + new string('x', 1000) } },
+                PeerRefusal.Cluster)
             .ShouldSatisfyAllConditions(text => text.ShouldContain("a?bx"), text => text.Length.ShouldBeLessThan(800));
 
     private static string Validate(PeerOptions self, MessageHeader header, PeerRefusal reason, bool isKnown = false)

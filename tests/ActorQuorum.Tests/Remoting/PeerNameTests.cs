@@ -3,7 +3,7 @@ using ActorQuorum.Remoting;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>A node's name appears in every line of the log, so it must not make one line look like another.</summary>
+/// <summary>A node's name appears in every log line, so it must not allow log lines to be spoofed.</summary>
 [Trait("Row", "QC-10")]
 public sealed class PeerNameTests
 {
@@ -18,7 +18,7 @@ public sealed class PeerNameTests
     [InlineData("\ufeffa")]
     [InlineData("a\u00adb")]
     [InlineData("a\udb40\udc41")]
-    public void A_name_with_invisible_characters_is_refused_and_shown_without_them(string name)
+    public void A_name_with_invisible_characters_is_refused_and_sanitized_for_display(string name)
     {
         PeerContact.ValidateName(name)!.ShouldContain("invisible");
         PeerContact.Validate(new VotingMember(new(1), name, "", 8080, 1)).ShouldNotBeNull();

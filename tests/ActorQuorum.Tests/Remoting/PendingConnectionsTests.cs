@@ -11,7 +11,7 @@ public sealed class PendingConnectionsTests
     [InlineData("10.0.0.1", "10.0.0.9", "10.0.0.9")]
     [InlineData("10.0.0.1", "::ffff:10.0.0.9", "10.0.0.9")]
     [InlineData("fe80::1", "2001:db8::1", "2001:db8::2")]
-    public void A_host_with_many_connections_ends_only_its_own(string member, string stranger, string sameStranger)
+    public void A_host_with_many_connections_evicts_only_its_own(string member, string stranger, string sameStranger)
     {
         using var first = Open(member);
         var others = Enumerable.Range(0, 100).Select(i => Open(i % 2 == 0 ? stranger : sameStranger)).ToList();

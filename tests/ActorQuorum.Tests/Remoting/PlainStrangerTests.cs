@@ -7,14 +7,14 @@ using static ActorQuorum.Tests.Hosting.NodeSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>Ordinary Akka.NET systems that call a node. Their transport has the same frames.</summary>
+/// <summary>Connects to a node from an ordinary Akka.NET system, whose default transport uses the same framing.</summary>
 public sealed class PlainStrangerTests
 {
     private const string Plain = "akka { actor.provider = remote, loglevel = OFF, stdout-loglevel = OFF, loggers = [], "
         + "remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }";
 
     [Fact]
-    public async Task An_object_of_a_type_that_the_sender_names_is_not_created()
+    public async Task A_type_chosen_by_the_sender_is_never_instantiated()
     {
         await using var systems = new NodeSystems();
         var node = systems.Create();
@@ -22,7 +22,7 @@ public sealed class PlainStrangerTests
         using var stranger = ActorSystem.Create("stranger", Plain);
         var created = Bomb.Created;
         From(stranger, node, "actor").Tell(new Bomb { Text = "tick" });
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("json serializer (number 1) is turned off"), "it is refused");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("json serializer (number 1) is turned off"), "the message is refused");
         Bomb.Created.ShouldBe(created + 1);
         systems.Loggers.Shown.ShouldHaveSingleItem().ShouldNotContain("   at ");
     }
@@ -48,9 +48,9 @@ public sealed class PlainStrangerTests
         heard.ShouldBe(["hello"]);
     }
 
-    /// <summary>An actor that gets an unknown message stops its node.</summary>
+    /// <summary>An actor stops its node when it receives an unknown message, so these messages must be filtered out first.</summary>
     [Fact]
-    public async Task Nothing_that_a_stranger_sends_stops_a_node()
+    public async Task No_message_from_an_unknown_peer_stops_a_node()
     {
         var loggers = new RecordingLoggers();
         await using var cluster = new DiskCluster(1);
@@ -65,12 +65,13 @@ public sealed class PlainStrangerTests
         }
 
         await Eventually.ShouldBeAsync(
-            () => node.Completion.IsCompleted || (loggers.Has("(number 17) is turned off") && loggers.Has("(number 4) is turned off")), "all of it arrived");
+            () => node.Completion.IsCompleted || (loggers.Has("(number 17) is turned off") && loggers.Has("(number 4) is turned off")),
+            "all messages have arrived");
         await node.Store.PutAsync("key", "value").InTime();
         node.Completion.IsCompleted.ShouldBeFalse();
     }
 
-    /// <summary>Counts how often it is created.</summary>
+    /// <summary>Counts its instances.</summary>
     public sealed class Bomb
     {
         private static int _created;

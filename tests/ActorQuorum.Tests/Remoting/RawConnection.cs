@@ -23,7 +23,7 @@ internal sealed class RawConnection : IDisposable
 
     public async Task SendAsync(byte[] bytes) => await _client.GetStream().WriteAsync(bytes);
 
-    /// <summary>The greeting with which Akka opens a connection.</summary>
+    /// <summary>Sends the handshake that Akka uses to open a connection.</summary>
     public Task GreetAsync(string host)
     {
         var address = Message(output =>

@@ -23,7 +23,7 @@ public sealed class RemotePeersTests : IAsyncDisposable
         one.Peers.Send(two.Id, new ProcessorsRequest(7)).ShouldBeTrue();
         await two.HearsAsync(m => m is Received(var raft) && raft == heartbeat, "the heartbeat arrives");
         await two.HearsAsync(m => m is FromPeer(var from, SnapshotOffer) && from == one.Id, "the offer arrives");
-        await two.HearsAsync(m => m is FromPeer(var from, ProcessorsRequest(7)) && from == one.Id, "the question arrives");
+        await two.HearsAsync(m => m is FromPeer(var from, ProcessorsRequest(7)) && from == one.Id, "the request arrives");
         (one.Refused, two.Refused).ShouldBe((0, 0));
         two.Heard.OfType<IFromWire>().Select(m => m.SizeBytes > 0).ShouldBe([true, true, true]);
         one.Infos.ShouldHaveSingleItem().ShouldContain($"Connected to member n2 at 127.0.0.1:{two.Port}");
@@ -76,7 +76,7 @@ public sealed class RemotePeersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Messages_of_another_cluster_are_refused_and_logged()
+    public async Task Messages_from_another_cluster_are_refused_and_logged()
     {
         var one = new TestMember(_systems, 1);
         var two = new TestMember(_systems, 2, change: options => options with { ClusterId = 0xD });
@@ -95,15 +95,17 @@ public sealed class RemotePeersTests : IAsyncDisposable
         var two = new TestMember(_systems, 2);
         two.Peers.Connect(one.Id, one.Address);
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
-        await one.HearsAsync(m => m is UnknownPeerConnected(var peer, var address) && peer == two.Id && address == two.Address, "the unknown node is reported");
+        await one.HearsAsync(
+            m => m is UnknownPeerConnected(var peer, var address) && peer == two.Id && address == two.Address,
+            "the unknown node is reported");
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
         await two.HearsAsync(m => m is Received(Heartbeat), "the answer arrives");
         one.Heard.Count(m => m is UnknownPeerConnected).ShouldBe(1);
     }
 
-    /// <summary>The node may never come back.</summary>
+    /// <summary>An unknown node may never come back, so dialing it could go on forever.</summary>
     [Fact]
-    public async Task An_unknown_node_is_not_called()
+    public async Task An_unknown_node_is_not_dialed()
     {
         var one = new TestMember(_systems, 1, change: options => options with { AcceptsUnknownPeers = () => true });
         var (unknown, third, fourth) = (new TestMember(_systems, 2), new TestMember(_systems, 3), new TestMember(_systems, 4));
@@ -111,16 +113,16 @@ public sealed class RemotePeersTests : IAsyncDisposable
         unknown.Peers.Send(unknown.Heartbeat(one));
         await one.HearsAsync(m => m is UnknownPeerConnected, "the unknown node is reported");
 
-        // Each new member causes attempts to connect to all absent members.
+        // Adding a member triggers a connection attempt to every disconnected member.
         await one.MeetAsync(third);
         await one.MeetAsync(fourth);
         one.IsConnectedTo(unknown).ShouldBeFalse();
         one.Peers.Connect(unknown.Id, unknown.Address);
-        await Eventually.ShouldBeAsync(() => one.IsConnectedTo(unknown), "it is called once it is a member");
+        await Eventually.ShouldBeAsync(() => one.IsConnectedTo(unknown), "the node is dialed once it is a member");
     }
 
     [Fact]
-    public async Task A_new_process_is_a_lost_peer()
+    public async Task A_restarted_peer_is_reported_as_lost()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
         await one.MeetAsync(two);
@@ -131,11 +133,11 @@ public sealed class RemotePeersTests : IAsyncDisposable
         await one.HearsAsync(m => m is PeerLost(var peer) && peer == two.Id, "the former process is reported as lost");
     }
 
-    /// <summary>Akka.Remote itself accepts only messages for the host in the receiver's own settings.</summary>
+    /// <summary>By default, Akka.Remote accepts only messages addressed to the host name that the receiver is configured with.</summary>
     [Theory]
     [InlineData("localhost", "127.0.0.1")]
     [InlineData("127.0.0.1", "localhost")]
-    public async Task The_host_in_a_member_s_own_settings_can_differ(string host, string dialled)
+    public async Task A_member_can_be_dialed_by_a_host_name_other_than_its_configured_one(string host, string dialled)
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2, host: host, dialled: dialled));
         await one.MeetAsync(two);
@@ -145,14 +147,14 @@ public sealed class RemotePeersTests : IAsyncDisposable
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
         await two.HearsAsync(m => m is Received(Heartbeat), "the heartbeat arrives");
         await two.HearsAsync(m => m is FromPeer(_, SnapshotOffer), "the offer arrives");
-        await two.HearsAsync(m => m is FromPeer(_, ProcessorsRequest), "the question arrives");
+        await two.HearsAsync(m => m is FromPeer(_, ProcessorsRequest), "the request arrives");
         await one.HearsAsync(m => m is Received(Heartbeat), "the answer arrives");
     }
 
     [SkippableFact]
-    public async Task Members_with_IPv6_addresses_meet()
+    public async Task Members_with_IPv6_addresses_connect()
     {
-        Skip.IfNot(SocketTransportTests.HasIPv6, "no IPv6 here");
+        Skip.IfNot(SocketTransportTests.HasIPv6, "IPv6 is not available.");
         var (one, two) = (new TestMember(_systems, 1, host: "::1"), new TestMember(_systems, 2, host: "::1"));
         await one.MeetAsync(two);
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
@@ -160,9 +162,9 @@ public sealed class RemotePeersTests : IAsyncDisposable
         one.Infos.ShouldHaveSingleItem().ShouldContain($"Connected to member n2 at [::1]:{two.Port}.");
     }
 
-    /// <summary>The ProcessorAvailability must not wait for the answer of a member that is down.</summary>
+    /// <summary>Sending must fail, so that ProcessorAvailability does not wait for a member that is down.</summary>
     [Fact]
-    public void Neither_a_request_nor_a_question_about_processors_is_sent_to_a_member_that_is_down()
+    public void Requests_are_not_sent_to_a_member_that_is_down()
     {
         var one = new TestMember(_systems, 1);
         var two = new MemberId(2);
@@ -172,7 +174,7 @@ public sealed class RemotePeersTests : IAsyncDisposable
     }
 
     [Fact]
-    public void A_stranger_with_many_ids_causes_one_log_line()
+    public void An_unknown_peer_with_many_ids_causes_one_log_line()
     {
         var one = new TestMember(_systems, 1, change: options => options with { WarningPeriod = TimeSpan.FromHours(1) });
         for (var id = 2UL; id < 20; id++) one.Peers.Accept(new MessageHeader(0xC, new(id), one.Id, 2, Process: 78)).ShouldBeFalse();
@@ -181,12 +183,14 @@ public sealed class RemotePeersTests : IAsyncDisposable
 
     /// <summary>A node that knows no leader answers unknown nodes, so each of them costs memory and a connection.</summary>
     [Fact]
-    public void Only_a_few_of_ten_thousand_strangers_are_remembered()
+    public void Only_a_few_of_ten_thousand_unknown_peers_are_remembered()
     {
         const int limit = 64;
-        var one = new TestMember(_systems, 1, change: options => options with { AcceptsUnknownPeers = () => true, UnknownPeerLimit = limit });
+        var one = new TestMember(
+            _systems, 1, change: options => options with { AcceptsUnknownPeers = () => true, UnknownPeerLimit = limit });
         for (var id = 2UL; id < 10_002; id++)
-            one.Peers.Accept(new MessageHeader(0xC, new(id), one.Id, 2, Process: 78) { Contact = new("stranger", "127.0.0.1", 1, 0) }).ShouldBeTrue();
+            one.Peers.Accept(new MessageHeader(0xC, new(id), one.Id, 2, Process: 78) { Contact = new("stranger", "127.0.0.1", 1, 0) })
+                .ShouldBeTrue();
         one.Peers.Known.ShouldBe(limit);
     }
 

@@ -67,7 +67,7 @@ public sealed class SocketTransportTests
         // The receiver already holds the first message.
         await Eventually.ShouldBeAsync(() => load.Messages >= PeerQueue - 1, "the limit is reached");
 
-        // The messages of one read may exceed the limit.
+        // A single socket read can overshoot the limit.
         var most = PeerQueue + (64 << 10) / 1000;
         var still = 0;
         await Eventually.ShouldBeAsync(
@@ -76,12 +76,12 @@ public sealed class SocketTransportTests
                 load.Messages.ShouldBeLessThanOrEqualTo(most);
                 return ++still == 50;
             },
-            "it stays so");
+            "the load stays within the limit");
         goOn.Open();
         await all.Task.InTime();
 
-        // A heartbeat of Akka counts for a moment.
-        await Eventually.ShouldBeAsync(() => (load.Messages, load.Bytes) == (0, 0), "nothing counts any more");
+        // Poll, because Akka's heartbeats briefly count as load.
+        await Eventually.ShouldBeAsync(() => (load.Messages, load.Bytes) == (0, 0), "the load drops to zero");
     }
 
     [Fact]
@@ -89,7 +89,8 @@ public sealed class SocketTransportTests
     {
         await using var systems = new NodeSystems();
         var one = systems.Create($"{TestPeerMessage.Settings}akka.remote.socket.stall-timeout = 300ms");
-        var (stuck, well) = (systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue }), systems.Create());
+        var stuck = systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue });
+        var well = systems.Create();
         using var goOn = new Gate();
         Start(stuck, "receiver", (_, _) => goOn.Wait());
         Start(well, "echo", (message, sender) => sender.Tell(message));
@@ -98,13 +99,13 @@ public sealed class SocketTransportTests
         // More than the receiver's queue and the buffers of both sockets can hold.
         for (var i = 0; i < 400; i++) receiver.Tell(new TestPeerMessage(new byte[100_000]));
         var line = $"Closed the connection with 127.0.0.1:{AddressOf(stuck).Port}: it has not read any data for 0.3 s.";
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has(line), "its connection is closed");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Has(line), "the stalled connection is closed");
         (await From(one, well, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
         goOn.Open();
     }
 
     [Fact]
-    public async Task An_oversized_frame_ends_its_connection_and_no_other()
+    public async Task An_oversized_frame_closes_only_its_own_connection()
     {
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create());
@@ -115,7 +116,7 @@ public sealed class SocketTransportTests
         await stranger.GreetAsync("stranger");
         await stranger.SendAsync(RawConnection.Length(int.MaxValue));
         await stranger.WaitForEndAsync();
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("it sent a frame of 2147483647 bytes"), "it is logged");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Has("it sent a frame of 2147483647 bytes"), "the refusal is logged");
         (await echo.Ask<string>("still there").InTime()).ShouldBe("still there");
         systems.Loggers.Shown.Count().ShouldBe(1, string.Join('\n', systems.Loggers.Shown));
     }
@@ -125,7 +126,8 @@ public sealed class SocketTransportTests
     {
         var limits = new LimitOptions { FrameSizeBytes = 64 << 10 };
         await using var systems = new NodeSystems();
-        var (one, two) = (systems.Create(TestPeerMessage.Settings, limits: limits), systems.Create(TestPeerMessage.Settings, limits: limits));
+        var one = systems.Create(TestPeerMessage.Settings, limits: limits);
+        var two = systems.Create(TestPeerMessage.Settings, limits: limits);
         var largest = 0;
         var last = new TaskCompletionSource();
         Start(two, "receiver", (message, _) =>
@@ -144,7 +146,7 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
-    public async Task Messages_sent_before_the_end_of_a_system_arrive()
+    public async Task Messages_sent_before_a_system_terminates_arrive()
     {
         await using var systems = new NodeSystems();
         var two = systems.Create(TestPeerMessage.Settings);
@@ -185,7 +187,7 @@ public sealed class SocketTransportTests
         using var stranger = await RawConnection.OpenAsync(EndPointOf(systems.Create()));
         await stranger.SendAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
         await stranger.WaitForEndAsync();
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Shown.Any(), "it is logged");
+        await Eventually.ShouldBeAsync(() => systems.Loggers.Shown.Any(), "the refusal is logged");
         systems.Loggers.Shown.ShouldHaveSingleItem().ShouldContain("it does not use the protocol of this cluster's members.");
     }
 
@@ -200,7 +202,7 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
-    public async Task Idle_connections_are_closed_in_time()
+    public async Task Idle_connections_are_closed_after_the_handshake_timeout()
     {
         await using var systems = new NodeSystems();
         using var idle = await RawConnection.OpenAsync(EndPointOf(systems.Create("akka.remote.socket.handshake-timeout = 100ms")));
@@ -246,7 +248,7 @@ public sealed class SocketTransportTests
     [SkippableFact]
     public async Task One_host_cannot_use_up_all_connections()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "only Linux has all addresses of 127.0.0.0/8");
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux routes all of 127.0.0.0/8 to loopback.");
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create("akka.remote.socket.connections = 4"));
         Start(two, "echo", (message, sender) => sender.Tell(message));
@@ -279,7 +281,7 @@ public sealed class SocketTransportTests
     [SkippableFact]
     public async Task Members_reach_each_other_over_IPv6()
     {
-        Skip.IfNot(HasIPv6, "no IPv6 here");
+        Skip.IfNot(HasIPv6, "IPv6 is not available.");
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(host: "::1"), systems.Create(host: "::1"));
         Start(two, "echo", (message, sender) => sender.Tell(message));
@@ -310,7 +312,7 @@ public sealed class SocketTransportTests
         (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
-    /// <summary>Mostly small, and sometimes far larger than the buffers of a socket.</summary>
+    /// <summary>Creates a payload that is usually small, but sometimes far larger than the socket buffers.</summary>
     private static byte[] Content(int number)
     {
         var random = new Random(number);
@@ -321,7 +323,7 @@ public sealed class SocketTransportTests
     }
 
     /// <summary>
-    /// Blocks an actor until the gate is opened or the test ends, because a system with a blocked actor does not terminate.
+    /// Blocks an actor until the gate is opened. Disposal also opens it, because a system with a blocked actor cannot terminate.
     /// </summary>
     private sealed class Gate : IDisposable
     {

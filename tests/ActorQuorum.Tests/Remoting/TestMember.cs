@@ -15,7 +15,7 @@ internal sealed class TestMember
 
     private readonly string _dialled;
 
-    // host is in the member's own settings, and dialled is the one that the other members use.
+    // The member is configured with host. The other members may dial it by a different host name.
     public TestMember(
         NodeSystems systems, ulong id, int port = 0, Func<PeerOptions, PeerOptions>? change = null, string host = "127.0.0.1",
         string? dialled = null, string akka = "")
@@ -28,7 +28,8 @@ internal sealed class TestMember
         Start(PeerRouting.Snapshots);
         var options = new PeerOptions
         {
-            ClusterId = 0xC, Self = new MemberId(id), Incarnation = id, Contact = new SenderContact($"n{id}", host, Port, 0), FrameSizeBytes = 1 << 20,
+            ClusterId = 0xC, Self = new MemberId(id), Incarnation = id, Contact = new SenderContact($"n{id}", host, Port, 0),
+            FrameSizeBytes = 1 << 20,
             WarningPeriod = TimeSpan.Zero,
         };
         Options = change?.Invoke(options) ?? options;

@@ -4,7 +4,7 @@ using ActorQuorum.Tests.Hosting;
 
 namespace ActorQuorum.Tests.Roles;
 
-/// <summary>Decides which script runs. No script is really started.</summary>
+/// <summary>Tests which script is chosen for each role change. No process is started.</summary>
 [Trait("Row", "QC-9")]
 public sealed class RoleScriptsTests
 {
@@ -47,7 +47,7 @@ public sealed class RoleScriptsTests
     }
 
     [Fact]
-    public async Task A_higher_token_of_the_same_leadership_runs_nothing_and_is_used_at_the_stop()
+    public async Task A_higher_token_within_the_same_leadership_runs_no_script_but_is_used_at_shutdown()
     {
         await HearAll(Leader(2), Leader(3) with { BeganUnder = Fence.OfTerm(2) });
         _begun.ShouldBe(["up n1 2"]);
@@ -69,7 +69,7 @@ public sealed class RoleScriptsTests
         await EndAsync();
         await _scripts.Idle.InTime();
         _begun.ShouldBe(["up n1 1", "up n1 4"]);
-        _log.Warnings.ShouldHaveSingleItem().ShouldContain("1 times more while a script ran");
+        _log.Warnings.ShouldHaveSingleItem().ShouldContain("1 more times while a script ran");
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class RoleScriptsTests
         await _scripts.Idle.InTime();
         _begun.ShouldBe(["up n1 1", "up n1 501"]);
         _maxAtOnce.ShouldBe(1);
-        _log.Warnings.ShouldHaveSingleItem().ShouldContain("999 times more while a script ran");
+        _log.Warnings.ShouldHaveSingleItem().ShouldContain("999 more times while a script ran");
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class RoleScriptsTests
     }
 
     [Fact]
-    public async Task A_new_term_is_noticed_although_changes_were_skipped()
+    public async Task A_new_term_is_detected_even_if_changes_were_skipped()
     {
         _hangs = true;
         _scripts.Hear(Leader(1));

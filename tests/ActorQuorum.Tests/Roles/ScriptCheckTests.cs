@@ -2,7 +2,7 @@ using ActorQuorum.Roles;
 
 namespace ActorQuorum.Tests.Roles;
 
-/// <summary>A script that cannot run is refused when the node starts, not at the first change of the leader.</summary>
+/// <summary>A script that cannot run is refused when the node starts, not at the first leader change.</summary>
 [Trait("Row", "QC-9")]
 public sealed class ScriptCheckTests : IDisposable
 {
@@ -14,18 +14,19 @@ public sealed class ScriptCheckTests : IDisposable
     public void A_missing_setting_is_valid() => RoleScript.Of("on-leader", null).ShouldBeNull();
 
     [Fact]
-    public void A_missing_script_is_named()
+    public void A_missing_script_is_reported()
     {
         var path = _shell.PathOf("no such");
         Refused(path).ShouldBe(
-            $"on-leader: the script {path} does not exist, or this user cannot see it: correct the path (relative paths start at the current directory), or create the file.");
+            $"on-leader: the script {path} does not exist, or this user cannot see it: "
+            + "correct the path (relative paths start at the current directory), or create the file.");
     }
 
     [Fact]
     public void A_directory_is_refused() => Refused(Path.GetDirectoryName(_shell.PathOf("x"))!).ShouldContain("is a directory");
 
     [SkippableFact]
-    public void A_script_without_the_right_to_execute_is_reported_with_the_command_that_adds_it()
+    public void A_script_without_execute_permission_is_reported_with_the_command_that_fixes_it()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows has no such file mode.");
         var path = _shell.Write("up", "#!/bin/sh\n");
@@ -37,7 +38,7 @@ public sealed class ScriptCheckTests : IDisposable
     [InlineData("", "is empty")]
     [InlineData("echo hello\n", "start it with #!/bin/sh")]
     [InlineData("#!/bin/sh\r\necho hello\r\n", "has Windows line endings")]
-    [InlineData("#!/no/such/shell -e\n", "names the interpreter '/no/such/shell' in its first line, but this file does not exist")]
+    [InlineData("#!/no/such/shell -e\n", "specifies the interpreter '/no/such/shell' in its first line, but this file does not exist")]
     public void A_file_that_the_system_cannot_start_is_refused(string text, string because)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows chooses the program by the file extension.");

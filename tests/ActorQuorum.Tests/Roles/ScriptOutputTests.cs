@@ -51,7 +51,7 @@ public sealed class ScriptOutputTests
     }
 
     [Fact]
-    public void Control_characters_are_removed()
+    public void Control_characters_are_replaced()
     {
         Take("\u001b[31mred\u0007\tend\n");
         _output.Take([0xff, 0xfe, (byte)'\n']);

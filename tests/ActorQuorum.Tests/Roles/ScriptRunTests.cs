@@ -26,7 +26,8 @@ public sealed class ScriptRunTests : IDisposable
 
         _log.Infos.ShouldNotContain(text => text.Contains("ACTORQUORUM_EPOCH", StringComparison.Ordinal));
         await RunAsync("env", new(false, "", Fence.OfEpoch(0xf0, 3)));
-        foreach (var line in (string[])["ACTORQUORUM_ROLE=follower", "ACTORQUORUM_LEADER=", "ACTORQUORUM_EPOCH=3", "ACTORQUORUM_FORMATION=f0"])
+        foreach (var line in (string[])
+            ["ACTORQUORUM_ROLE=follower", "ACTORQUORUM_LEADER=", "ACTORQUORUM_EPOCH=3", "ACTORQUORUM_FORMATION=f0"])
             _log.Infos.ShouldContain(text => text.TrimEnd().EndsWith("on-leader: " + line, StringComparison.Ordinal));
     }
 
@@ -62,12 +63,13 @@ public sealed class ScriptRunTests : IDisposable
     {
         var (pids, time) = (_shell.PathOf("pids"), new ManualTime());
         var run = RunAsync($"sleep 1000 &\necho $! > '{pids}'\necho $$ >> '{pids}'\nwait", time: time);
-        await Eventually.ShouldBeAsync(() => File.Exists(pids) && File.ReadAllLines(pids).Length == 2 && time.Waiting.Count > 0, "both processes run");
+        await Eventually.ShouldBeAsync(
+            () => File.Exists(pids) && File.ReadAllLines(pids).Length == 2 && time.Waiting.Count > 0, "both processes run");
         time.Advance(Long);
         await run;
-        _log.Errors.ShouldContain(line => line.Contains("did not end within 00:05:00, so it was killed", StringComparison.Ordinal));
+        _log.Errors.ShouldContain(line => line.Contains("did not exit within 00:05:00, so it was killed", StringComparison.Ordinal));
         foreach (var pid in await File.ReadAllLinesAsync(pids))
-            await Eventually.ShouldBeAsync(() => !IsRunning(int.Parse(pid, CultureInfo.InvariantCulture)), $"process {pid} is gone");
+            await Eventually.ShouldBeAsync(() => !IsRunning(int.Parse(pid, CultureInfo.InvariantCulture)), $"process {pid} has exited");
     }
 
     [SkippableFact]
@@ -102,11 +104,11 @@ public sealed class ScriptRunTests : IDisposable
         _log.Errors[0].ShouldContain("It does not exist");
     }
 
-    /// <summary>Linux refuses to run it at this moment.</summary>
+    /// <summary>Linux refuses to execute a file that is open for writing (ETXTBSY).</summary>
     [SkippableFact]
-    public async Task One_that_is_being_written_runs_when_it_is_complete()
+    public async Task A_script_that_is_still_being_written_runs_once_it_is_closed()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Tests an error of Linux.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "This error occurs only on Linux.");
         var script = _shell.Script("echo complete");
         Task run;
         await using (File.OpenWrite(script.Path))

@@ -17,12 +17,14 @@ public sealed class NodeInstanceTests
     {
         var options = new NodeOptions
         {
-            Name = "n1", ClusterName = "clock", Members = [new("n1", Loopback.FreeAddress(), Loopback.FreeAddress())], Storage = StorageKind.Memory, DataDirectory = "",
+            Name = "n1", ClusterName = "clock", Members = [new("n1", Loopback.FreeAddress(), Loopback.FreeAddress())],
+            Storage = StorageKind.Memory, DataDirectory = "",
         };
         var time = new CountedTime();
         var roles = RoleScripts.Of(options.Roles, options.Name, options.ClusterName, time, NullLogger.Instance);
         var node = await NodeInstance.StartAsync(
-            new(options, NullLoggerFactory.Instance, new(), roles) { Time = time }, () => { }, () => { }, isNext: false, CancellationToken.None);
+            new(options, NullLoggerFactory.Instance, new(), roles) { Time = time },
+            () => { }, () => { }, isNext: false, CancellationToken.None);
         time.Periodic.ShouldBe(1);
 
         if (fails)
@@ -35,7 +37,7 @@ public sealed class NodeInstanceTests
         time.Periodic.ShouldBe(0);
     }
 
-    /// <summary>The system clock. It counts its running periodic timers.</summary>
+    /// <summary>The system clock, extended to count active periodic timers.</summary>
     private sealed class CountedTime : TimeProvider
     {
         private int _periodic;

@@ -16,7 +16,9 @@ public sealed class AnswerMemoryTests
     public AnswerMemoryTests()
     {
         _store = new(answerLimitBytes: 10 * ValueBytes, memory: _memory);
-        for (var i = 0; i < 5; i++) _store.Apply(1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"a{i}"), Value = Bytes(new string('x', ValueBytes)) }));
+        for (var i = 0; i < 5; i++)
+            _store.Apply(
+                1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"a{i}"), Value = Bytes(new string('x', ValueBytes)) }));
     }
 
     [Fact]
@@ -35,7 +37,8 @@ public sealed class AnswerMemoryTests
         var result = _store.Begin(1, PutAndRead("a0"), isAwaited: false)!;
         (result.Error, result.Revision, result.Payload.Length).ShouldBe((null, 8, 0));
 
-        var deletion = Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("a"), RangeEnd = Bytes("b"), PrevKv = true });
+        var deletion = Command.Encode(
+            CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("a"), RangeEnd = Bytes("b"), PrevKv = true });
         result = _store.Begin(1, deletion, isAwaited: false)!;
         (result.Error, result.Revision, result.Payload.Length).ShouldBe((null, 9, 0));
     }
@@ -43,7 +46,9 @@ public sealed class AnswerMemoryTests
     [Fact]
     public void An_answer_over_the_limit_refuses_the_command_on_every_node()
     {
-        for (var i = 5; i < 12; i++) _store.Apply(1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"a{i}"), Value = Bytes(new string('x', ValueBytes)) }));
+        for (var i = 5; i < 12; i++)
+            _store.Apply(
+                1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"a{i}"), Value = Bytes(new string('x', ValueBytes)) }));
         foreach (var isAwaited in (bool[])[true, false])
             (_store.Begin(1, PutAndRead("a"), isAwaited)!.Error, _store.Revision).ShouldBe((Refusal.AnswerTooLarge.Error, 13));
     }
@@ -65,7 +70,8 @@ public sealed class AnswerMemoryTests
     public void The_parts_of_an_answer_count_until_it_is_complete()
     {
         var query = Command.Encode(CommandKind.Txn, Do(Get("a0"), Get("a1")));
-        _store.View.Query(query).Error.ShouldBe(Refusal.NoMemory.Error, "two parts and the whole need four times the memory of a value");
+        _store.View.Query(query).Error.ShouldBe(
+            Refusal.NoMemory.Error, "the two parts plus the combined answer need four times the value size");
         _store.Apply(1, query).Error.ShouldBe(Refusal.AnswerLost.Error);
         _store.View.Query(Command.Encode(CommandKind.Txn, Do(Get("a0")))).Payload.Length.ShouldBeGreaterThan(ValueBytes);
         _memory.TakenBytes.ShouldBe(0);
@@ -75,7 +81,9 @@ public sealed class AnswerMemoryTests
     public async Task An_answer_counts_until_its_caller_has_it()
     {
         var result = _store.Apply(1, PutAndRead("a0"));
-        var (first, second, third) = (new LocalRequest(_memory, new(), null), new LocalRequest(_memory, new(), null), new LocalRequest(_memory, new(), null));
+        var first = new LocalRequest(_memory, new(), null);
+        var second = new LocalRequest(_memory, new(), null);
+        var third = new LocalRequest(_memory, new(), null);
         first.Answer(result);
         second.Answer(result);
         _memory.TakenBytes.ShouldBe(2 * result.Payload.Length);
@@ -96,9 +104,9 @@ public sealed class AnswerMemoryTests
 
     [Fact]
     [Trait("Issue", "15.5")]
-    public void Old_answers_are_freed_before_they_need_as_much_memory_as_those_in_use()
+    public void Old_answers_are_collected_before_they_outgrow_the_memory_in_use()
     {
-        // With much memory in use, .NET itself would wait for several times as much.
+        // With a large live heap, the GC on its own would let several times as much garbage accumulate.
         const int AnswerBytes = 1 << 20;
         byte[][] inUse = [.. Enumerable.Range(0, 100).Select(_ => new byte[AnswerBytes])];
         GC.Collect();

@@ -14,7 +14,7 @@ public sealed class CompactionScheduleTests
         schedule.Find(30 * s_minute, 200, -1).ShouldBeNull();
         schedule.Find(59 * s_minute, 300, -1).ShouldBeNull();
         schedule.Find(60 * s_minute, 300, -1).ShouldBe(100, "100 was the latest an hour ago");
-        schedule.Find(61 * s_minute, 300, 100).ShouldBeNull("it is compacted");
+        schedule.Find(61 * s_minute, 300, 100).ShouldBeNull("revision 100 is already compacted");
         schedule.Find(90 * s_minute, 300, 100).ShouldBe(200);
     }
 
@@ -22,7 +22,8 @@ public sealed class CompactionScheduleTests
     public void A_store_without_writes_is_compacted_at_most_once()
     {
         var schedule = new CompactionSchedule(new() { MaxAge = s_minute });
-        for (var minute = 0; minute < 10; minute++) schedule.Find(minute * s_minute, 1, -1).ShouldBeNull("an empty store has no old revisions");
+        for (var minute = 0; minute < 10; minute++)
+            schedule.Find(minute * s_minute, 1, -1).ShouldBeNull("an empty store has no old revisions");
         schedule.Find(10 * s_minute, 5, -1).ShouldBeNull();
         schedule.Find(11 * s_minute, 5, -1).ShouldBe(5);
         for (var minute = 12; minute < 20; minute++) schedule.Find(minute * s_minute, 5, 5).ShouldBeNull();

@@ -51,14 +51,14 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_large_compaction_takes_effect_at_once_and_frees_its_memory_in_small_steps()
+    public void A_large_compaction_takes_effect_immediately_and_frees_its_memory_in_small_steps()
     {
         var lazy = Overwritten();
         Compact(lazy, Large);
         Query(lazy.View, Get("k", revision: Large - 1)).ShouldBe(Refusal.Compacted.At(Large + 1));
 
         var left = Held(lazy).Versions;
-        left.ShouldBeGreaterThan(Large / 2, "the compaction command deletes a limited number");
+        left.ShouldBeGreaterThan(Large / 2, "the command itself deletes only a limited number of versions");
         var digest = Digest(lazy);
         for (var steps = 0; left > 3; steps++)
         {
@@ -76,7 +76,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_compaction_finishes_however_many_old_versions_the_commands_create()
+    public void A_compaction_finishes_even_while_commands_keep_creating_old_versions()
     {
         var keys = Enumerable.Range(0, 100).Select(key => Put($"{key:00}")).ToArray();
         for (var i = 0; i < 300; i++)
@@ -85,7 +85,7 @@ public sealed class CompactionTests
         }
 
         Compact(_store, 300).IsSuccess.ShouldBeTrue();
-        Oldest().ShouldBeLessThan(200, "the compaction command deletes a limited number");
+        Oldest().ShouldBeLessThan(200, "the command itself deletes only a limited number of versions");
         for (var i = 0; i < 150; i++)
         {
             Write(keys);
@@ -118,7 +118,8 @@ public sealed class CompactionTests
                 var result = often.Apply(1, command);
                 if (result.IsSuccess)
                 {
-                    // A store without compactions would accept reads of old revisions that the other store refuses.
+                    // Skip failed commands, because the uncompacted store would accept old revisions that the compacted store
+                    // refuses.
                     once.Apply(1, command);
                 }
 

@@ -35,7 +35,7 @@ public sealed class KeyHistoryTests
     }
 
     [Fact]
-    public void A_revision_is_read_completely_in_the_order_of_its_keys()
+    public void Only_complete_revisions_are_read_and_their_keys_are_sorted()
     {
         _history.Add(KeyVersion.Put([3], null, 2, default));
         var reader = _history.ReadFrom(0);
@@ -63,7 +63,8 @@ public sealed class KeyHistoryTests
         _history.Revision.ShouldBe(3);
     }
 
-    private static IEnumerable<long> Revisions(int first, int last) => Enumerable.Range(first, last - first + 1).Select(revision => (long)revision);
+    private static IEnumerable<long> Revisions(int first, int last) =>
+        Enumerable.Range(first, last - first + 1).Select(revision => (long)revision);
 
     private void Add(int first, int last)
     {

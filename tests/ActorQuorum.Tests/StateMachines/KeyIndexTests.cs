@@ -27,7 +27,7 @@ public sealed class KeyIndexTests
     [InlineData("ascending")]
     [InlineData("descending")]
     [InlineData("outside in")]
-    public void Keys_are_sorted_whatever_the_order_of_insertion(string order)
+    public void Keys_are_sorted_regardless_of_insertion_order(string order)
     {
         const int Count = 20_000;
         var index = new KeyIndex();
@@ -149,7 +149,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
-    public void The_remaining_keys_share_their_leaves()
+    public void Sparse_leaves_are_merged()
     {
         var index = new KeyIndex();
         for (var i = 0; i < 20_000; i++)

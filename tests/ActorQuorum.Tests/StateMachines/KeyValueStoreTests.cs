@@ -39,7 +39,7 @@ public sealed class KeyValueStoreTests
     }
 
     [Fact]
-    public void A_delete_without_keys_creates_no_revision()
+    public void A_delete_that_matches_no_keys_creates_no_revision()
     {
         Put("a", "1");
         var result = Delete("b");
@@ -128,7 +128,7 @@ public sealed class KeyValueStoreTests
     public void Without_a_change_the_same_view_is_returned() => _store.View.ShouldBeSameAs(_store.View);
 
     [Fact]
-    public void A_value_inside_a_large_frame_does_not_keep_the_frame()
+    public void A_value_inside_a_large_frame_does_not_retain_the_frame()
     {
         var frame = new byte[100_000];
         var command = Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Value = Bytes("value") });

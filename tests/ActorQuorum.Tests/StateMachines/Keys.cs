@@ -4,7 +4,7 @@ using FsCheck.Fluent;
 
 namespace ActorQuorum.Tests.StateMachines;
 
-/// <summary>Random keys that often collide, with the bytes that are edge cases of ranges.</summary>
+/// <summary>Generates random keys that often collide and contain the byte values that are edge cases for ranges.</summary>
 internal static class Keys
 {
     public static IComparer<byte[]> Order { get; } =
@@ -26,7 +26,7 @@ internal static class Keys
     public static Gen<byte[]> RangeEnd { get; } =
         Gen.OneOf(Gen.Constant(Array.Empty<byte>()), Gen.Constant(new byte[] { 0 }), Few);
 
-    /// <summary>Whether an interval contains a key, in the simplest way.</summary>
+    /// <summary>A naive reference implementation of interval membership.</summary>
     public static bool IsIn(byte[] key, byte[] start, byte[] rangeEnd) =>
         rangeEnd.Length == 0
             ? key.AsSpan().SequenceEqual(start)

@@ -13,7 +13,7 @@ public sealed class LeaseClockTests
         Grant(7, 5, at: 10);
         Expired(at: 14.9).ShouldBeEmpty();
         Expired(at: 15).ShouldBe([7]);
-        Expired(at: 100).ShouldBeEmpty("the end of the lease was proposed already");
+        Expired(at: 100).ShouldBeEmpty("the expiry was already proposed");
         _clock.Renew(7, Seconds(100), out _).ShouldBe(LeaseState.Expiring);
         _clock.GiveBack([7]);
         _clock.Renew(7, Seconds(100), out var ttl).ShouldBe(LeaseState.Alive);
@@ -23,7 +23,7 @@ public sealed class LeaseClockTests
     }
 
     [Fact]
-    public void Keep_alives_postpone_the_end()
+    public void Keep_alives_postpone_expiry()
     {
         Grant(7, 5, at: 0);
         for (var at = 0; at < 100; at += 4) _clock.Renew(7, Seconds(at), out _).ShouldBe(LeaseState.Alive);
@@ -34,7 +34,7 @@ public sealed class LeaseClockTests
     }
 
     [Fact]
-    public void A_new_leader_restarts_the_time_of_each_lease()
+    public void A_new_leader_restarts_every_lease_timer()
     {
         Grant(7, 5, at: 0);
         Expired(at: 5).ShouldBe([7]);
@@ -56,7 +56,7 @@ public sealed class LeaseClockTests
     }
 
     [Fact]
-    public void Expired_leases_come_in_batches_the_oldest_first()
+    public void Expired_leases_are_returned_in_batches_oldest_first()
     {
         for (var id = 1; id <= 25; id++) Grant(id, 50 - id, at: 0);
         _clock.TakeExpired(Seconds(60), limit: 10).ShouldBe([25, 24, 23, 22, 21, 20, 19, 18, 17, 16]);
@@ -70,7 +70,7 @@ public sealed class LeaseClockTests
         for (var id = 1; id <= 10_000; id++) Grant(id, 5, at: 0);
         Grant(10_001, 6, at: 0);
         for (var id = 1; id <= 10_000; id++) _clock.Renew(id, Seconds(4), out _);
-        Expired(at: 7).ShouldBeEmpty("the renewed leases are due before it");
+        Expired(at: 7).ShouldBeEmpty("the renewed leases are ahead of the expired lease in the queue");
         Enumerable.Range(0, 10).SelectMany(_ => Expired(at: 7)).ToArray().ShouldBe([10_001]);
     }
 
@@ -79,7 +79,8 @@ public sealed class LeaseClockTests
     {
         Grant(1, 5, at: 0);
         for (var id = 2; id < 100_000; id++)
-            _clock.Follow(new(false, [new(LeaseChangeKind.Granted, id, 1_000_000), new(LeaseChangeKind.Removed, id, 1_000_000)]), Seconds(0));
+            _clock.Follow(
+                new(false, [new(LeaseChangeKind.Granted, id, 1_000_000), new(LeaseChangeKind.Removed, id, 1_000_000)]), Seconds(0));
         _clock.QueueLength.ShouldBeLessThan(2000);
         Expired(at: 5).ShouldBe([1]);
     }

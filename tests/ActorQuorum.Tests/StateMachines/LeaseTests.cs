@@ -9,7 +9,7 @@ using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines;
 
-/// <summary>Leases in the replicated state. LeaseClockTests are about their expiry.</summary>
+/// <summary>Tests leases in the replicated state. LeaseClockTests covers their expiry.</summary>
 public sealed class LeaseTests
 {
     private static readonly Gen<long> s_id = Gen.Elements(1L, 2L, -3L, 7L);
@@ -34,14 +34,14 @@ public sealed class LeaseTests
         KeysOf(7).ShouldBe("ae");
 
         _store.Apply(1, LeaseRequests.Revoke(7)).Revision.ShouldBe(5);
-        Existing().ShouldBe("bcd", "a put without a lease takes the key from its lease");
+        Existing().ShouldBe("bcd", "a put without a lease detaches the key from its lease");
         Refused(LeaseRequests.Revoke(7), 5, "etcdserver: requested lease not found");
         _store.Apply(1, LeaseRequests.Revoke(8)).Revision.ShouldBe(6);
         Existing().ShouldBe("bd");
     }
 
     [Fact]
-    public void A_lease_without_keys_ends_without_a_revision()
+    public void Removing_a_lease_without_keys_creates_no_revision()
     {
         Grant(7);
         _store.Apply(1, LeaseRequests.Revoke(7)).Revision.ShouldBe(1);
@@ -58,7 +58,9 @@ public sealed class LeaseTests
         Refused(LeaseRequests.Grant(8, 9_000_000_001), 11, "etcdserver: too large lease TTL");
         Refused(LeaseRequests.Revoke(8), 5, "etcdserver: requested lease not found");
         _store.View.Query(LeaseRequests.Keys(8)).Code.ShouldBe(5);
-        Refused(Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Lease = 8 }), 5, "etcdserver: requested lease not found");
+        Refused(
+            Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Lease = 8 }), 5,
+            "etcdserver: requested lease not found");
         LeaseAnswers.Read(_store.Apply(1, LeaseRequests.Grant(8, -5)).Payload).TtlSeconds.ShouldBe(LeaseTable.MinTtlSeconds);
         _store.Revision.ShouldBe(1);
     }
@@ -69,15 +71,17 @@ public sealed class LeaseTests
         Grant(7);
         Run(Put("a", lease: 7));
         _store.Apply(1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Value = Bytes("2"), IgnoreLease = true }));
-        var found = RangeResponse.Parser.ParseFrom(_store.View.Query(Command.Encode(CommandKind.Range, new RangeRequest { Key = Bytes("a") })).Payload.Span);
+        var found = RangeResponse.Parser.ParseFrom(
+            _store.View.Query(Command.Encode(CommandKind.Range, new RangeRequest { Key = Bytes("a") })).Payload.Span);
         found.Kvs.ShouldHaveSingleItem().Lease.ShouldBe(7);
         TxnResponse.Parser.ParseFrom(_store.Apply(1, Command.Encode(
-            CommandKind.Txn, Txn([Lease("a", Compare.Types.CompareResult.Equal, 7)], [Delete("a")]))).Payload.Span).Succeeded.ShouldBeTrue();
+            CommandKind.Txn, Txn([Lease("a", Compare.Types.CompareResult.Equal, 7)], [Delete("a")]))).Payload.Span)
+            .Succeeded.ShouldBeTrue();
         KeysOf(7).ShouldBe("");
     }
 
     [Fact]
-    public void Expired_leases_with_many_keys_end_in_several_commands()
+    public void Expired_leases_with_many_keys_are_removed_by_several_commands()
     {
         foreach (var id in (long[])[7, 8, 9])
         {
@@ -108,7 +112,9 @@ public sealed class LeaseTests
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
         var before = ContentDigest.Of((KeyValueView)_store.View);
 
-        var command = byLease ? LeaseRequests.Revoke(7) : Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("k"), RangeEnd = Bytes("l") });
+        var command = byLease
+            ? LeaseRequests.Revoke(7)
+            : Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("k"), RangeEnd = Bytes("l") });
         _store.Begin(1, command).ShouldBeNull();
         var steps = 1;
         CommandResult? result;
@@ -144,9 +150,10 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_lease_has_exactly_the_keys_that_name_it() =>
+    public void A_lease_has_exactly_the_keys_that_reference_it() =>
         Prop.ForAll(
-            Gen.ArrayOf(Gen.Frequency((3, AnyCommand), (1, TxnScripts.Txn.Select(txn => Command.Encode(CommandKind.Txn, txn)))), 80).ToArbitrary(),
+            Gen.ArrayOf(Gen.Frequency((3, AnyCommand), (1, TxnScripts.Txn.Select(txn => Command.Encode(CommandKind.Txn, txn)))), 80)
+                .ToArbitrary(),
             commands =>
             {
                 var store = new KeyValueStore();
@@ -187,5 +194,6 @@ public sealed class LeaseTests
 
     private string Existing() => string.Concat(
         RangeResponse.Parser.ParseFrom(_store.View.Query(Command.Encode(
-            CommandKind.Range, new RangeRequest { Key = Bytes("a"), RangeEnd = Bytes("z") })).Payload.Span).Kvs.Select(kv => kv.Key.ToStringUtf8()));
+            CommandKind.Range, new RangeRequest { Key = Bytes("a"), RangeEnd = Bytes("z") })).Payload.Span)
+            .Kvs.Select(kv => kv.Key.ToStringUtf8()));
 }

@@ -11,7 +11,8 @@ internal static class Ranges
 {
     private static readonly Gen<bool> s_coin = Gen.Elements(true, false);
 
-    public static Gen<long> Revision { get; } = Gen.Frequency((8, Gen.Choose(0, 120)), (1, Gen.Choose(-2, 3))).Select(revision => (long)revision);
+    public static Gen<long> Revision { get; } =
+        Gen.Frequency((8, Gen.Choose(0, 120)), (1, Gen.Choose(-2, 3))).Select(revision => (long)revision);
 
     public static Gen<RangeRequest> Any { get; } =
         from plain in Plain()

@@ -46,7 +46,7 @@ public sealed class RefusalTests
 
     [Theory]
     [MemberData(nameof(RefusedRanges))]
-    public void An_invalid_range_request_gets_the_error_of_etcd(string request, int code, string error)
+    public void An_invalid_range_request_gets_the_same_error_as_in_etcd(string request, int code, string error)
     {
         var result = _store.View.Query(Command.Encode(CommandKind.Range, JsonParser.Default.Parse<RangeRequest>(request)));
         (result.Code, result.Error).ShouldBe((code, error));
@@ -57,7 +57,7 @@ public sealed class RefusalTests
         _store.Apply(1, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest())).ShouldBe(Refusal.NoKey.At(1));
 
     [Fact]
-    public void A_command_of_an_unknown_kind_or_format_gives_a_result()
+    public void A_command_of_an_unknown_kind_or_format_returns_an_error()
     {
         byte[][] unknown = [[], [1], [1, 77, 1, 2], [2, 1], [0, 0], [1, (byte)CommandKind.Range]];
         foreach (var command in unknown)
@@ -103,7 +103,8 @@ public sealed class RefusalTests
     public void The_store_accepts_the_same_messages_as_the_generated_parser()
     {
         var script =
-            from message in Gen.ArrayOf(Gen.Elements<byte>(0, 1, 2, 3, 8, 10, 11, 12, 18, 24, 32, 40, 48, 56, 64, 72, 80, 88, 96, 104, 127, 128, 255))
+            from message in Gen.ArrayOf(
+                Gen.Elements<byte>(0, 1, 2, 3, 8, 10, 11, 12, 18, 24, 32, 40, 48, 56, 64, 72, 80, 88, 96, 104, 127, 128, 255))
             select message;
         Prop.ForAll(script.ToArbitrary(), message =>
         {

@@ -73,7 +73,7 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
-    public void The_memory_of_a_capture_is_released_after_it()
+    public void The_memory_of_a_capture_is_released_when_it_is_disposed()
     {
         var store = Filled(2_000);
         var capture = store.Capture();
@@ -146,7 +146,7 @@ public sealed class StateSnapshotTests
     [InlineData("2 5 0 1 2 97 2 2 1 1 7 0 0 0 0 0 0 0 0 0 0 0", "a key has a lease that does not exist")]
     [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 5 1 7 0 0 0 0 0 0 0 5 0", "its leases are not in ascending order")]
     [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 1 0", "a time to live of 1 seconds")]
-    public void An_impossible_state_is_refused(string bytes, string why)
+    public void An_invalid_state_is_refused(string bytes, string why)
     {
         var stream = new StateStream([.. bytes.Split(' ').Select(byte.Parse)]);
         Should.Throw<SnapshotDamagedException>(() => new KeyValueStore().BeginRestore().Read(stream)).What.ShouldContain(why);

@@ -28,7 +28,7 @@ internal sealed partial class StoreModel
         var response = Run(request, path, ref hasChanged);
         if (_needsDeletedValue)
         {
-            // A put should keep a value that the same transaction has deleted.
+            // A put asked to keep the value or lease of a key that the same transaction has deleted.
             _needsDeletedValue = false;
             _keys.Clear();
             Array.ForEach(before, pair => _keys.Add(pair.Key, pair.Value));
@@ -58,7 +58,9 @@ internal sealed partial class StoreModel
             return "etcdserver: key is not provided";
         }
 
-        return txn.Success.Concat(txn.Failure).Select(operation => Check(operation, limit - most)).FirstOrDefault(error => error is not null);
+        return txn.Success.Concat(txn.Failure)
+            .Select(operation => Check(operation, limit - most))
+            .FirstOrDefault(error => error is not null);
     }
 
     private static string? Check(RequestOp operation, int limit) => operation.RequestCase switch
@@ -101,7 +103,7 @@ internal sealed partial class StoreModel
         return (puts, deletes);
     }
 
-    // Like etcd, this check treats the end "\0" as a normal key, so a delete of all following keys is not noticed.
+    // Like etcd, this check treats the range end "\0" as a normal key, so it misses overlaps with open-ended deletes.
     private static bool Covers(DeleteRangeRequest delete, ByteString key) =>
         delete.RangeEnd.IsEmpty
             ? delete.Key == key

@@ -70,7 +70,8 @@ internal sealed partial class StoreModel
         }
 
         var limit = request.Limit > 0 ? (int)request.Limit : int.MaxValue - 1;
-        var isBounded = request.MinModRevision != 0 || request.MaxModRevision != 0 || request.MinCreateRevision != 0 || request.MaxCreateRevision != 0;
+        var isBounded = request.MinModRevision != 0 || request.MaxModRevision != 0
+            || request.MinCreateRevision != 0 || request.MaxCreateRevision != 0;
         var kept = (isBounded || request.SortOrder != SortOrder.None ? found : found.Take(limit + 1))
             .Where(kv => request.MinModRevision == 0 || kv.ModRevision >= request.MinModRevision)
             .Where(kv => request.MaxModRevision == 0 || kv.ModRevision <= request.MaxModRevision)
@@ -78,7 +79,8 @@ internal sealed partial class StoreModel
             .Where(kv => request.MaxCreateRevision == 0 || kv.CreateRevision <= request.MaxCreateRevision)
             .ToList();
         response.More = kept.Count > limit;
-        response.Kvs.AddRange(Sorted(kept, request).Take(limit).Select(kv => request.KeysOnly ? new KeyValue(kv) { Value = ByteString.Empty } : kv));
+        response.Kvs.AddRange(
+            Sorted(kept, request).Take(limit).Select(kv => request.KeysOnly ? new KeyValue(kv) { Value = ByteString.Empty } : kv));
         return response;
     }
 
@@ -91,7 +93,8 @@ internal sealed partial class StoreModel
         _ => Sorted(found, request, kv => kv.Key.ToByteArray(), Keys.Order),
     };
 
-    private static IEnumerable<KeyValue> Sorted<T>(IEnumerable<KeyValue> found, RangeRequest request, Func<KeyValue, T> by, IComparer<T>? order) =>
+    private static IEnumerable<KeyValue> Sorted<T>(
+        IEnumerable<KeyValue> found, RangeRequest request, Func<KeyValue, T> by, IComparer<T>? order) =>
         request.SortOrder == SortOrder.Descend ? found.OrderByDescending(by, order) : found.OrderBy(by, order);
 
     private static string? CheckPut(PutRequest request) =>

@@ -9,7 +9,7 @@ using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines;
 
-/// <summary>The store counts its memory, and compacts old versions to stay below its quota.</summary>
+/// <summary>The store tracks its memory use and compacts old versions to stay below its quota.</summary>
 public sealed class StoreSizeTests
 {
     private const int ValueBytes = 1000;
@@ -45,7 +45,7 @@ public sealed class StoreSizeTests
     }
 
     [Fact]
-    public void Leases_and_users_count()
+    public void Leases_and_users_count_towards_the_size()
     {
         var store = new KeyValueStore();
         var before = store.SizeBytes;

@@ -11,7 +11,8 @@ namespace ActorQuorum.Tests.StateMachines;
 public sealed class WatchTests
 {
     private static readonly string[] s_keys = ["a", "a/1", "a/2", "a0", "b", "c"];
-    private static readonly (string Key, string End)[] s_ranges = [("a", ""), ("a/1", ""), ("a/", "a0"), ("a", "b"), ("a/", "b"), ("a/1", "a3"), ("\0", "\0"), ("b", "\0"), ("x", "")];
+    private static readonly (string Key, string End)[] s_ranges =
+        [("a", ""), ("a/1", ""), ("a/", "a0"), ("a", "b"), ("a/", "b"), ("a/1", "a3"), ("\0", "\0"), ("b", "\0"), ("x", "")];
 
     private readonly KeyValueStore _store = new();
     private readonly Queue<Action> _scheduled = new();
@@ -37,11 +38,11 @@ public sealed class WatchTests
         Apply(Do(Put("a/1", "1")));
         woken.ShouldBe(1);
         Apply(Do(Put("a/2", "2")));
-        woken.ShouldBe(1, "it no longer waits");
+        woken.ShouldBe(1, "the watch is no longer waiting");
         Read(watch).ShouldBe(["4 a/1=1", "5 a/2=2"]);
         watch.TryWait().ShouldBeTrue();
         Apply(Do(Delete("a/1")));
-        woken.ShouldBe(1, "it skips deletes");
+        woken.ShouldBe(1, "the watch skips deletes");
         _store.Watches.GetProgress(watch).ShouldBe(6);
     }
 
@@ -54,7 +55,7 @@ public sealed class WatchTests
         using var watch = _store.Watches.Open(new(new(Latin("a"), default)), 0, () => woken++);
         Read(watch).ShouldBeEmpty();
         Apply(Do(Put("a")));
-        watch.TryWait().ShouldBeFalse("the change was compared before the watch waited");
+        watch.TryWait().ShouldBeFalse("the change was dispatched before the watch started waiting");
         Read(watch).ShouldBe(["2 a=v"]);
 
         _store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("a"))));
@@ -80,7 +81,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_compaction_ends_only_a_watch_that_is_far_behind()
+    public void A_compaction_cancels_only_a_watch_that_is_far_behind()
     {
         _store.Watches.KeptBytes = 1000;
         using var old = _store.Watches.Open(new(new(Latin("a"), default)), 2, () => { });
@@ -92,13 +93,13 @@ public sealed class WatchTests
         old.CompactedRevision.ShouldBe(3000);
 
         using var late = _store.Watches.Open(new(new(Latin("a"), default)), 2999, () => { });
-        late.Read([], 1, 1).ShouldBe(WatchState.Compacted, "a new watch follows the compacted revision strictly");
+        late.Read([], 1, 1).ShouldBe(WatchState.Compacted, "a new watch cannot start before the compacted revision");
         using var first = _store.Watches.Open(new(new(Latin("a"), default)), 3000, () => { });
         Read(first).ShouldBe(["3000 a=3000"]);
     }
 
     [Fact]
-    public void A_compaction_does_not_wait_until_all_changes_are_compared()
+    public void A_compaction_does_not_wait_until_all_changes_are_dispatched()
     {
         _store.Watches.KeptBytes = 1000;
         var woken = 0;
@@ -114,7 +115,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_compaction_leaves_the_latest_changes_to_watches()
+    public void A_compaction_keeps_recent_changes_for_open_watches()
     {
         for (var i = 2; i <= 100_000; i++) _store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("a"))));
         using var watch = _store.Watches.Open(new(new(Latin("a"), default)), 50_000, () => { });
@@ -126,9 +127,10 @@ public sealed class WatchTests
     public void A_change_costs_the_same_with_many_watched_prefixes()
     {
         var woken = 0;
-        for (var i = 0; i < 20_000; i++) _store.Watches.Open(new(new(Latin($"{i:D6}/"), Latin($"{i:D6}0"))), 0, () => woken++).TryWait().ShouldBeTrue();
+        for (var i = 0; i < 20_000; i++)
+            _store.Watches.Open(new(new(Latin($"{i:D6}/"), Latin($"{i:D6}0"))), 0, () => woken++).TryWait().ShouldBeTrue();
 
-        // The machine can pause during one of the measurements.
+        // Take the best of three, because the machine can stall during a measurement.
         Enumerable.Range(0, 3).Min(_ => Measure()).ShouldBeLessThan(TimeSpan.FromSeconds(3), "comparing every prefix takes far longer");
         woken.ShouldBe(1);
 
@@ -165,8 +167,9 @@ public sealed class WatchTests
             if (i % 3 == 0 || i == Puts - 1) _store.Announce();
             if (i % 5000 == 4999) _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = i - 4500 }));
 
-            // A compaction would end watches that are too far behind.
-            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted) && _read.Min() < i - 3000) await Task.Yield();
+            // Let the readers catch up, because a compaction would cancel watches that are too far behind.
+            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted) && _read.Min() < i - 3000)
+                await Task.Yield();
         }
 
         await Task.WhenAll(readers).InTime();
@@ -212,7 +215,8 @@ public sealed class WatchTests
     }
 
     private static string Say(KeyVersion change) =>
-        $"{change.ModRevision} {Encoding.Latin1.GetString(change.Key)}{(change.IsLive ? "=" + Encoding.Latin1.GetString(change.Value.Span) : " deleted")}";
+        $"{change.ModRevision} {Encoding.Latin1.GetString(change.Key)}"
+        + (change.IsLive ? "=" + Encoding.Latin1.GetString(change.Value.Span) : " deleted");
 
     private void Apply(TxnRequest txn)
     {
@@ -229,7 +233,10 @@ public sealed class WatchTests
         while (_scheduled.TryDequeue(out var action)) action();
     }
 
-    /// <summary>A store and watches that do random things. The expected changes come from comparing the store's content before and after.</summary>
+    /// <summary>
+    /// Runs random operations on a store and its watches. The expected changes are computed by comparing the store's contents
+    /// before and after each write.
+    /// </summary>
     private sealed class RandomRun(int seed)
     {
         private readonly Random _random = new(seed);
@@ -278,11 +285,12 @@ public sealed class WatchTests
         private void Compact()
         {
             var compacted = ((KeyValueView)_store.View).Compacted;
-            if (compacted + 1 < _store.Revision)
-                _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _random.NextInt64(compacted + 1, _store.Revision + 1) }));
+            if (compacted + 1 >= _store.Revision) return;
+            var revision = _random.NextInt64(compacted + 1, _store.Revision + 1);
+            _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
         }
 
-        /// <summary>Installs the snapshot of a leader with more changes.</summary>
+        /// <summary>Installs a snapshot from a leader that is a few changes ahead.</summary>
         private void Install()
         {
             var leader = new KeyValueStore();
@@ -303,16 +311,23 @@ public sealed class WatchTests
 
         private void Write(KeyValueStore store)
         {
-            var operations = s_keys.Where(_ => _random.Next(3) == 0).Select(key => _random.Next(3) == 0 ? Delete(key) : Put(key, $"{_random.Next(9)}")).ToArray();
+            var operations = s_keys
+                .Where(_ => _random.Next(3) == 0)
+                .Select(key => _random.Next(3) == 0 ? Delete(key) : Put(key, $"{_random.Next(9)}"))
+                .ToArray();
             _random.Shuffle(operations);
             store.Apply(1, Command.Encode(CommandKind.Txn, Do(operations))).IsSuccess.ShouldBeTrue();
             var content = new Dictionary<string, (long, string)>();
             foreach (var slot in ((KeyValueView)store.View).Index.Scan(new(new byte[] { 0 }, new byte[] { 0 })))
-                content.Add(Encoding.Latin1.GetString(slot.Key), (slot.Newest.ModRevision, Encoding.Latin1.GetString(slot.Newest.Value.Span)));
+                content.Add(
+                    Encoding.Latin1.GetString(slot.Key),
+                    (slot.Newest.ModRevision, Encoding.Latin1.GetString(slot.Newest.Value.Span)));
             foreach (var key in s_keys.Order(StringComparer.Ordinal))
             {
                 var (before, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));
-                if (before != now) _expected.Add((store.Revision, key, now.Item2 is null ? $"{store.Revision} {key} deleted" : $"{store.Revision} {key}={now.Item2}"));
+                if (before == now) continue;
+                var text = now.Item2 is null ? $"{store.Revision} {key} deleted" : $"{store.Revision} {key}={now.Item2}";
+                _expected.Add((store.Revision, key, text));
             }
 
             _content = content;
@@ -353,7 +368,8 @@ public sealed class WatchTests
             public IEnumerable<string> ExpectedOf(List<(long Revision, string Key, string Text)> expected) =>
                 expected.Where(change => change.Revision >= from && change.Revision < (_compactedAt ?? long.MaxValue)
                     && Keys.IsIn(Latin(change.Key), Latin(key), Latin(end))
-                    && !(change.Text.EndsWith("deleted", StringComparison.Ordinal) ? skipsDeletes : skipsPuts)).Select(change => change.Text);
+                    && !(change.Text.EndsWith("deleted", StringComparison.Ordinal) ? skipsDeletes : skipsPuts))
+                    .Select(change => change.Text);
 
             public override string ToString() => $"{key} to {end} from {from}, compacted {_compactedAt}";
         }

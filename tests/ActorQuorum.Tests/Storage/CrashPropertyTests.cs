@@ -7,12 +7,14 @@ using FsCheck.Fluent;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>Random writes and faults. The recovered records are always the first ones, and include all that were flushed.</summary>
+/// <summary>
+/// After random writes and faults, the recovered records are a prefix of the written records and include every flushed record.
+/// </summary>
 [Trait("Row", "RP-7")]
 public sealed class CrashPropertyTests
 {
     [Fact]
-    public void The_recovered_records_are_a_prefix_with_all_flushed_ones()
+    public void Recovery_returns_a_prefix_that_includes_all_flushed_records()
     {
         Arbitrary<int[]> work = Gen.Choose(0, 9999).ArrayOf().Where(steps => steps.Length > 0).ToArbitrary();
         Arbitrary<ulong> seeds = Gen.Choose(1, int.MaxValue).Select(seed => (ulong)seed).ToArbitrary();
@@ -21,7 +23,7 @@ public sealed class CrashPropertyTests
             .Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(150));
     }
 
-    /// <summary>The disk of a node through many starts and crashes.</summary>
+    /// <summary>Runs a log through many starts and crashes on the same disk.</summary>
     private sealed class Life(ulong seed)
     {
         private const int Groups = 3;
@@ -109,7 +111,7 @@ public sealed class CrashPropertyTests
             _disk.Crash(mode);
         }
 
-        /// <summary>Opens the log and compares it with the model. Returns false if the power failed meanwhile.</summary>
+        /// <summary>Opens the log and compares it with the model. Returns false if the power failed during recovery.</summary>
         private bool Start()
         {
             RecoveredLog recovered;

@@ -8,7 +8,7 @@ public sealed class Crc32CTests
     public void The_checksum_has_the_standard_check_value() => Crc32C.Append(0, "123456789"u8).ShouldBe(0xE3069283u);
 
     [Fact]
-    public void The_checksum_of_zeros_is_the_one_in_RFC_3720() => Crc32C.Append(0, new byte[32]).ShouldBe(0x8A9136AAu);
+    public void The_checksum_of_zeros_matches_RFC_3720() => Crc32C.Append(0, new byte[32]).ShouldBe(0x8A9136AAu);
 
     [Fact]
     public void A_checksum_can_be_calculated_in_two_parts()

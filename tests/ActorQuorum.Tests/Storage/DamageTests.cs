@@ -109,7 +109,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void After_a_clean_stop_any_flipped_bit_is_refused_or_costs_only_the_mark_of_the_stop()
+    public void After_a_clean_stop_any_flipped_bit_is_refused_or_loses_only_the_stop_mark()
     {
         LogRig rig = LogRig.FourBatches(cleanStop: true);
         byte[] whole = rig.Disk.Bytes(First);
@@ -167,7 +167,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void A_segment_with_the_name_of_another_is_refused()
+    public void A_misnamed_segment_is_refused()
     {
         LogRig rig = SeveralSegments();
         int last = rig.Disk.List(LogRig.Directory).Count;
@@ -229,7 +229,7 @@ public sealed class DamageTests
     [InlineData(5, 23, "a mark belongs to another position")]
     [InlineData(2, 17, "entry 0 was written after entry 0")]
     [InlineData(4, 8, "a truncation from entry 0 on")]
-    public void An_impossible_record_with_a_valid_checksum_is_refused(byte kind, int payloadBytes, string what)
+    public void An_invalid_record_with_a_valid_checksum_is_refused(byte kind, int payloadBytes, string what)
     {
         Refusal(DiskOf(WithRecord(kind, new byte[payloadBytes]))).Message.ShouldContain(what);
     }
@@ -257,7 +257,8 @@ public sealed class DamageTests
         BinaryPrimitives.WriteUInt32LittleEndian(whole.AsSpan(60), Crc32C.Append(0, whole.AsSpan(0, 60)));
         SimulatedDisk disk = DiskOf(whole);
 
-        Should.Throw<NewerFormatException>(() => LogRig.Open(disk, out _)).Message.ShouldContain("the log has format 2, but this release only reads format 1");
+        Should.Throw<NewerFormatException>(() => LogRig.Open(disk, out _))
+            .Message.ShouldContain("the log has format 2, but this release only reads format 1");
 
         disk.Bytes(First).ShouldBe(whole);
     }
@@ -275,10 +276,12 @@ public sealed class DamageTests
             byte[] bytes = rig.Disk.Bytes(First);
             var header = LogRig.Layout(bytes).Last(record => record.Kind == 1);
             LogRig.HighestMark(bytes).ShouldBe(header.Start);
-            rig.Write(log, new Persist(1, null, 0, [new Entry(2, 1, EntryKind.Command, bytes.AsMemory(header.Start..header.End))], 2, 0, 3, []));
+            var entry = new Entry(2, 1, EntryKind.Command, bytes.AsMemory(header.Start..header.End));
+            rig.Write(log, new Persist(1, null, 0, [entry], 2, 0, 3, []));
         }
 
-        // Damage all real marks, including the one of the first batch. Only the copy is valid, and it says that the first batch was flushed.
+        // Damage every real mark, including the first batch's. Only the embedded copy remains valid, and it claims that the first
+        // batch was flushed.
         foreach (var header in LogRig.Layout(rig.Disk.Bytes(First)).Where(record => record.Kind == 1).ToList())
             rig.Disk.FlipBit(First, header.Start + 20);
 
@@ -287,7 +290,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void Unfinished_files_are_deleted_and_files_of_others_are_kept()
+    public void Temporary_files_are_deleted_and_unrelated_files_are_kept()
     {
         LogRig rig = LogRig.FourBatches();
         string aside = LogRig.PathOf(2) + ".tmp";

@@ -9,7 +9,10 @@ using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>A snapshot that is truncated at any byte or has any flipped bit causes an error with file and offset, and no changes.</summary>
+/// <summary>
+/// A snapshot that is truncated at any byte or has any bit flipped is reported with its file and offset. Nothing on disk is
+/// changed.
+/// </summary>
 [Trait("Row", "RP-8")]
 public sealed class DamagedSnapshotTests
 {
@@ -18,7 +21,8 @@ public sealed class DamagedSnapshotTests
     private static readonly string s_newest = Path.Combine(Home, "snapshots", "0000000000000009.snap");
     private static readonly NodeOptions s_options = new()
     {
-        Name = "n1", DataDirectory = Home, ClusterName = "c", Members = [new("n1", "h1:1", "h1:2")], Log = new() { SegmentSizeBytes = 65_536 },
+        Name = "n1", DataDirectory = Home, ClusterName = "c", Members = [new("n1", "h1:1", "h1:2")],
+        Log = new() { SegmentSizeBytes = 65_536 },
     };
 
     [Fact]
@@ -67,7 +71,7 @@ public sealed class DamagedSnapshotTests
         }, withHash: false);
     }
 
-    /// <summary>The hash at the end of the file is only damaged on request, because a start does not check it.</summary>
+    /// <summary>Damaging the trailing hash is optional, because a node does not verify it at startup.</summary>
     private static void ForEachDamage(byte[] whole, Action<byte[], string> check, bool withHash = true)
     {
         for (var length = 0; length < whole.Length; length++) check(whole[..length], $"truncated to {length} bytes");
@@ -88,7 +92,8 @@ public sealed class DamagedSnapshotTests
         var disk = new SimulatedDisk(1);
         using (var storage = Start(disk, out var machine))
         {
-            storage.Log.Write([new Persist(0, new HardState(1, new MemberId(7), true, []), 0, [.. Enumerable.Range(1, 9).Select(EntryOf)], 9, 0, 0, [])]);
+            var state = new HardState(1, new MemberId(7), true, []);
+            storage.Log.Write([new Persist(0, state, 0, [.. Enumerable.Range(1, 9).Select(EntryOf)], 9, 0, 0, [])]);
             foreach (var index in Enumerable.Range(1, 9)) machine.Apply(index, EntryOf(index).Payload);
             SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(9, term: 1), machine);
             if (isCompacted) storage.Log.Write([new Persist(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
@@ -120,5 +125,6 @@ public sealed class DamagedSnapshotTests
         SimulatedDisk.Restore(1, new Dictionary<string, byte[]>(image) { [s_newest] = newest });
 
     private static Dictionary<string, string> Content(SimulatedDisk disk) => disk.Image()
-        .Where(file => !file.Key.EndsWith("holder", StringComparison.Ordinal)).ToDictionary(file => file.Key, file => Convert.ToHexString(file.Value));
+        .Where(file => !file.Key.EndsWith("holder", StringComparison.Ordinal))
+        .ToDictionary(file => file.Key, file => Convert.ToHexString(file.Value));
 }

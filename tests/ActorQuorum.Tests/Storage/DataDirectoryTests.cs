@@ -50,13 +50,13 @@ public sealed class DataDirectoryTests
     }
 
     [Fact]
-    public void A_directory_in_use_is_refused_with_the_number_of_the_process()
+    public void A_directory_in_use_is_refused_with_the_process_id()
     {
         var disk = new SimulatedDisk(1);
         DataDirectory first = Open(disk);
 
         Should.Throw<DataDirectoryException>(() => Open(disk)).Message
-            .ShouldBe($"The data directory {Home} is in use by another process (number {Environment.ProcessId}). "
+            .ShouldBe($"The data directory {Home} is in use by another process (PID {Environment.ProcessId}). "
                 + "Stop that process first, or give this node its own directory.");
 
         first.Dispose();
@@ -162,7 +162,10 @@ public sealed class DataDirectoryTests
         crashes.ShouldBeGreaterThan(300);
     }
 
-    /// <summary>Starts with a power failure after some steps, and then again. Returns whether the first start was complete.</summary>
+    /// <summary>
+    /// Cuts the power after the given number of steps of the first start, and then starts again. Returns whether the first start
+    /// completed.
+    /// </summary>
     private static bool StartSurvives(CrashMode mode, ulong seed, int steps)
     {
         var disk = new SimulatedDisk(seed);

@@ -43,11 +43,11 @@ internal sealed class GroupScript(int group)
         return new Persist(group, state, truncateFrom, made.ToImmutable(), _lastIndex, 0, ++_sequence, []);
     }
 
-    /// <summary>A snapshot replaces the entries up to an index.</summary>
+    /// <summary>Returns a batch in which a snapshot replaces the entries up to the given index.</summary>
     public Persist Rebase(long index, long term = 1) =>
         new(group, null, 0, [], _lastIndex, 0, ++_sequence, []) { Base = new LogBase(index, term, IsReset: false) };
 
-    /// <summary>A leader's snapshot replaces the whole log.</summary>
+    /// <summary>Returns a batch in which a leader's snapshot replaces the whole log.</summary>
     public Persist Reset(long index, long term) =>
         new(group, null, 0, [], _lastIndex = index, 0, ++_sequence, []) { Base = new LogBase(index, term, IsReset: true) };
 

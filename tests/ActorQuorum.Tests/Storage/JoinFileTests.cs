@@ -37,7 +37,7 @@ public sealed class JoinFileTests
     }
 
     [Fact]
-    public void A_directory_of_a_founder_has_no_such_file()
+    public void A_founder_has_no_join_file()
     {
         var disk = new SimulatedDisk(1);
         JoinFile.Read(disk, Home).ShouldBeNull();
@@ -47,7 +47,7 @@ public sealed class JoinFileTests
     }
 
     [Fact]
-    public void Every_flipped_or_missing_byte_is_noticed()
+    public void Every_flipped_or_missing_byte_is_detected()
     {
         var disk = new SimulatedDisk(1);
         JoinFile.Write(disk, Home, s_join);
@@ -115,7 +115,8 @@ public sealed class JoinFileTests
         using (var storage = Open(disk, options))
         {
             storage.IsReset.ShouldBeTrue();
-            storage.Log.Write([new Persist(0, new HardState(3, MemberId.None, false, []), 0, [new Entry(1, 3, EntryKind.Command, SnapshotRig.Put("a", "b"))], 1, 0, 1, [])]);
+            var entry = new Entry(1, 3, EntryKind.Command, SnapshotRig.Put("a", "b"));
+            storage.Log.Write([new Persist(0, new HardState(3, MemberId.None, false, []), 0, [entry], 1, 0, 1, [])]);
             storage.Log.Close();
             storage.Log.Dispose();
         }
@@ -128,7 +129,7 @@ public sealed class JoinFileTests
         again.Durable.Entries.ShouldHaveSingleItem();
     }
 
-    /// <summary>The machine crashes at each step of a start that joins a cluster. The next start completes it.</summary>
+    /// <summary>Crashes the machine at each step of joining a cluster.</summary>
     [Fact]
     [Trait("Row", "CO-4")]
     public void A_start_after_a_crash_completes_the_join()
@@ -189,7 +190,8 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         Start(disk, options);
         Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(disk, options with { Join = s_join }))
-            .Message.ShouldContain("The data directory n4 belongs to a founder of a cluster, but the node should join cluster c1 as member");
+            .Message.ShouldContain(
+                "The data directory n4 belongs to a founder of a cluster, but the node was asked to join cluster c1 as member");
         disk.List(Home).ShouldNotContain("joined");
 
         var other = new SimulatedDisk(2);
@@ -234,7 +236,9 @@ public sealed class JoinFileTests
     private static void Start(SimulatedDisk disk, NodeOptions options)
     {
         var identity = NodeIdentity.Find(disk, options);
-        ActorQuorum.DataDirectories.DataDirectory.Open(disk, options.DataDirectory, identity.ClusterId, identity.Self.Id, identity.Self.Name, () => 7).Dispose();
+        ActorQuorum.DataDirectories.DataDirectory
+            .Open(disk, options.DataDirectory, identity.ClusterId, identity.Self.Id, identity.Self.Name, () => 7)
+            .Dispose();
     }
 
     private static void Refused(byte[] bytes)

@@ -6,7 +6,7 @@ using ActorQuorum.Log;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>The tests of the simulated disk, on a real one.</summary>
+/// <summary>Checks on a real disk the behavior that the other tests check on the simulated disk.</summary>
 [Trait("Row", "RP-7")]
 [Trait("Row", "RN-5")]
 public sealed class LocalFileSystemTests : IDisposable
@@ -19,7 +19,7 @@ public sealed class LocalFileSystemTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
-    public void A_file_grows_at_its_end_and_is_read_anywhere()
+    public void A_file_can_be_appended_to_and_read_at_any_offset()
     {
         using IFile file = _files.Open(At("a"), create: true);
         file.Append("hello "u8);
@@ -35,10 +35,11 @@ public sealed class LocalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_file_is_only_created_on_request() => Should.Throw<FileNotFoundException>(() => _files.Open(At("a"), create: false));
+    public void A_missing_file_is_only_created_on_request() =>
+        Should.Throw<FileNotFoundException>(() => _files.Open(At("a"), create: false));
 
     [Fact]
-    public void Names_are_listed_renamed_and_deleted()
+    public void Files_are_listed_renamed_and_deleted()
     {
         foreach (string name in new[] { "b", "a", "C" })
             _files.Open(At(name), create: true).Dispose();
@@ -62,7 +63,7 @@ public sealed class LocalFileSystemTests : IDisposable
     }
 
     [SkippableFact]
-    public void The_error_of_a_full_disk_names_the_file()
+    public void A_disk_full_error_includes_the_file_path()
     {
         Skip.IfNot(File.Exists("/dev/full"), "Only Linux has a device that is always full.");
         using IFile full = _files.Open("/dev/full", create: false);
@@ -73,7 +74,7 @@ public sealed class LocalFileSystemTests : IDisposable
     [SkippableFact]
     public void A_failed_flush_is_an_error()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Tests the platform call of Linux.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "This test checks a Linux system call.");
         using IFile device = _files.Open("/dev/full", create: false);
 
         Should.Throw<IOException>(device.Flush).Message.ShouldContain("Flushing /dev/full failed");
@@ -95,12 +96,13 @@ public sealed class LocalFileSystemTests : IDisposable
     [SkippableFact]
     public async Task A_lock_has_one_holder_among_all_processes()
     {
-        Skip.IfNot(OperatingSystem.IsLinux() && HasTool("flock"), "Needs the command flock as the other process.");
+        Skip.IfNot(OperatingSystem.IsLinux() && HasTool("flock"), "This test requires the flock command.");
         using (_files.TryLock(At("lock")))
             (await LockFromOutside().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(42);
         (await LockFromOutside().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(0);
 
-        // The other process writes a byte once it has the lock. --no-fork, because a child process would keep the lock.
+        // The other process echoes a byte once it holds the lock. Without --no-fork, a child process would keep the lock after the
+        // kill.
         using Process holder = Start("flock", "--no-fork", At("lock"), "cat");
         await holder.StandardInput.WriteAsync('x');
         await holder.StandardInput.FlushAsync();
@@ -121,11 +123,11 @@ public sealed class LocalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void A_data_directory_in_use_is_refused_with_the_number_of_the_process()
+    public void A_data_directory_in_use_is_refused_with_the_process_id()
     {
         using DataDirectory first = OpenHome();
 
-        Should.Throw<DataDirectoryException>(OpenHome).Message.ShouldContain($"in use by another process (number {Environment.ProcessId})");
+        Should.Throw<DataDirectoryException>(OpenHome).Message.ShouldContain($"in use by another process (PID {Environment.ProcessId})");
     }
 
     [Fact]
@@ -158,7 +160,7 @@ public sealed class LocalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void The_zeros_after_the_log_of_a_killed_node_are_removed_without_a_warning()
+    public void Preallocated_zeros_left_by_a_killed_node_are_removed_without_a_warning()
     {
         using DataDirectory home = OpenHome();
         var script = new GroupScript(1);
@@ -171,7 +173,7 @@ public sealed class LocalFileSystemTests : IDisposable
             log.Write([script.Next(1)]);
             log.Flush();
 
-            new FileInfo(segment).Length.ShouldBe(prepared, "the second flush had no new length to write");
+            new FileInfo(segment).Length.ShouldBe(prepared, "the second flush did not extend the file");
             prepared.ShouldBeGreaterThan(log.SizeBytes);
         }
 

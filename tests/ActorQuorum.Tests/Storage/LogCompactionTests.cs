@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>The log deletes segments that snapshots replace, and can start with any segment.</summary>
+/// <summary>The log deletes segments that are covered by snapshots, so any segment can become its first.</summary>
 [Trait("Row", "RP-8")]
 [Trait("Row", "RP-7")]
 public sealed class LogCompactionTests
@@ -38,7 +38,7 @@ public sealed class LogCompactionTests
         long size = log.SizeBytes;
         _rig.Write(log, _one.Rebase(90));
         log.Flush();
-        log.TakeTrim().ShouldBeNull("the other group still needs them");
+        log.TakeTrim().ShouldBeNull("the other group still needs the segments");
 
         _rig.Write(log, _two.Rebase(50));
         log.TakeTrim().ShouldBeNull("the base is not durable yet");
@@ -83,8 +83,8 @@ public sealed class LogCompactionTests
     [InlineData(2)]
     public void A_truncation_into_segments_that_were_deleted_later_is_valid(int furtherBack)
     {
-        // Seed 1795212084182 with five nodes found this bug: a node had followed another leader across the end of a segment, and refused
-        // its own log.
+        // Regression test for a bug found with seed 1795212084182 and five nodes. A new leader truncated a node's log across a
+        // segment boundary, and the node later rejected its own log.
         using (WriteAheadLog log = Filled(60))
         {
             var segments = _rig.Disk.FilesUnder(LogRig.Directory).Count;
@@ -96,7 +96,8 @@ public sealed class LogCompactionTests
             _rig.Write(log, _one.Rebase(end, 2));
             log.Flush();
             log.TakeTrim().ShouldNotBeNull().Invoke();
-            _rig.Disk.FilesUnder(LogRig.Directory).ShouldNotContain(file => file.Path == LogRig.PathOf(segments), "the truncated entries were there");
+            _rig.Disk.FilesUnder(LogRig.Directory)
+                .ShouldNotContain(file => file.Path == LogRig.PathOf(segments), "the segment with the truncated entries is deleted");
         }
 
         Recovered();
@@ -112,7 +113,7 @@ public sealed class LogCompactionTests
             _rig.Write(log, _one.Next(2));
             log.Flush();
             log.TakeTrim().ShouldNotBeNull().Invoke();
-            _rig.Disk.FilesUnder(LogRig.Directory).Count.ShouldBe(1, "nothing before the reset is needed, and a new segment was begun for it");
+            _rig.Disk.FilesUnder(LogRig.Directory).Count.ShouldBe(1, "only the segment that the reset started is needed");
         }
 
         Recovered();
@@ -124,7 +125,7 @@ public sealed class LogCompactionTests
     [InlineData(11, 1, false, "a base at entry 11, but the log has the entries 1 to 10")]
     [InlineData(5, 2, false, "a base of term 2 at entry 5, which has term 1")]
     [InlineData(500, 2, true, "after entry 500 of term 2, but the node's term is 1")]
-    public void An_impossible_base_is_refused_before_anything_is_written(long index, long term, bool isReset, string why)
+    public void An_invalid_base_is_refused_before_anything_is_written(long index, long term, bool isReset, string why)
     {
         using WriteAheadLog log = Filled(10);
         byte[] before = _rig.Disk.Bytes(LogRig.PathOf(1));
@@ -155,11 +156,12 @@ public sealed class LogCompactionTests
 
         var headless = SimulatedDisk.Restore(1, image.Where(file => file.Key != first).ToDictionary());
         LogRig.Open(headless, out RecoveredLog recovered).Dispose();
-        recovered.Groups[1].Base.Index.ShouldBeGreaterThan(0, "the missing entries are noticed when log and snapshot are combined");
+        recovered.Groups[1].Base.Index.ShouldBeGreaterThan(0, "the missing entries are detected when log and snapshot are combined");
 
         byte[] cut = image[second][..64];
         var empty = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [second] = cut });
-        Should.Throw<StorageDamagedException>(() => LogRig.Open(empty, out _)).Message.ShouldContain("does not contain the position of the log");
+        Should.Throw<StorageDamagedException>(() => LogRig.Open(empty, out _))
+            .Message.ShouldContain("does not contain the position of the log");
     }
 
     [Fact]
@@ -243,7 +245,7 @@ public sealed class LogCompactionTests
 
         void Write(Persist persist)
         {
-            // A failed write can be partly complete.
+            // Update the model first, because a failed write may still reach the disk in part.
             rig.Model.Add([persist]);
             log.Write([persist]);
         }

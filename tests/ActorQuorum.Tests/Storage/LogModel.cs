@@ -28,7 +28,7 @@ internal sealed class LogModel
         }
     }
 
-    /// <summary>The state after some records, as text.</summary>
+    /// <summary>Returns the state after the first <paramref name="count"/> records, as text.</summary>
     public string After(int count)
     {
         var groups = new SortedDictionary<int, Group>();
@@ -37,10 +37,10 @@ internal sealed class LogModel
         return Text(groups.Select(group => (group.Key, group.Value.State, group.Value.Base, (IReadOnlyList<Entry>)group.Value.Entries)));
     }
 
-    /// <summary>Removes the records that a crash has lost.</summary>
+    /// <summary>Keeps the first <paramref name="count"/> records and drops the rest, which were lost in a crash.</summary>
     public void Forget(int count) => _records.RemoveRange(count, _records.Count - count);
 
-    /// <summary>The recovered state, in the same form.</summary>
+    /// <summary>Formats a recovered log in the same way as <see cref="After"/>.</summary>
     public static string Text(RecoveredLog log) =>
         Text(log.Groups.Select(group => (group.Key, group.Value.State, group.Value.Base, group.Value.Entries)));
 
@@ -49,7 +49,9 @@ internal sealed class LogModel
         var text = new StringBuilder();
         foreach ((int group, HardState state, LogPosition place, IReadOnlyList<Entry> entries) in groups)
         {
-            text.Append(CultureInfo.InvariantCulture, $"group {group}: {state.Term} {state.Vote} {state.Proven} behind {place.Index}/{place.Term}");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"group {group}: {state.Term} {state.Vote} {state.Proven} behind {place.Index}/{place.Term}");
             foreach (Voter member in state.Founding)
                 text.Append(CultureInfo.InvariantCulture, $" {member.Id}={member.Incarnation}");
             foreach (Entry entry in entries)

@@ -29,7 +29,10 @@ internal sealed class LogRig
         Model.Add(batch);
     }
 
-    /// <summary>Writes and flushes four batches of two groups, with new terms and a truncation. Unless it stops cleanly, the log is as after a crash.</summary>
+    /// <summary>
+    /// Writes and flushes four batches for two groups, including new terms and a truncation. Unless <paramref name="cleanStop"/> is
+    /// set, the log is left as if the process had crashed.
+    /// </summary>
     public static LogRig FourBatches(bool cleanStop = false, bool mark = false)
     {
         var rig = new LogRig();

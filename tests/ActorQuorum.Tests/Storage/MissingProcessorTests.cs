@@ -8,20 +8,23 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>A build that lacks processors for its log does not start. It names all of them, and does not change the log.</summary>
+/// <summary>
+/// A node does not start if its log needs processors that the build lacks. The error lists all of them, and the log is not changed.
+/// </summary>
 [Trait("Row", "CO-2")]
 public sealed class MissingProcessorTests
 {
     private static readonly NodeOptions s_options = new()
     {
-        Name = "n1", DataDirectory = "data", ClusterName = "c", Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
+        Name = "n1", DataDirectory = "data", ClusterName = "c",
+        Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
     };
 
     private static readonly ClusterIdentity s_identity = ClusterIdentity.Of(s_options);
     private readonly SimulatedDisk _disk = new(1);
 
     [Fact]
-    public void A_start_names_all_missing_processors()
+    public void The_startup_error_lists_all_missing_processors()
     {
         Write("there", "lost", "there", "gone", "lost");
 
@@ -29,7 +32,8 @@ public sealed class MissingProcessorTests
 
         refusal.ShouldContain("needs processors that this build of n1 does not have: the processors 'lost' (entry 2), 'gone' (entry 4)");
         refusal.ShouldNotContain("'there'");
-        Should.Throw<DataDirectoryException>(() => Start("there", "lost")).Message.ShouldContain("does not have: the processor 'gone' (entry 4).");
+        Should.Throw<DataDirectoryException>(() => Start("there", "lost"))
+            .Message.ShouldContain("does not have: the processor 'gone' (entry 4).");
         Start("there", "lost", "gone").ShouldBe(5);
         Start("there", "lost", "gone").ShouldBe(5, "the refused starts have changed nothing and released the directory");
     }
@@ -53,7 +57,9 @@ public sealed class MissingProcessorTests
     {
         using (var storage = Open())
         {
-            storage.Log.Write([new Persist(0, HardState.Initial with { Term = 1 }, 0, [new(1, 1, EntryKind.Command, new byte[] { 1, 6, 0x0A, 200 }), new(2, 1, EntryKind.Noop, ProcessFields.Encode("lost", default))], 2, 0, 1, [])]);
+            var damaged = new Entry(1, 1, EntryKind.Command, new byte[] { 1, 6, 0x0A, 200 });
+            var noop = new Entry(2, 1, EntryKind.Noop, ProcessFields.Encode("lost", default));
+            storage.Log.Write([new Persist(0, HardState.Initial with { Term = 1 }, 0, [damaged, noop], 2, 0, 1, [])]);
             storage.Log.Flush();
             storage.Log.Dispose();
         }
@@ -79,7 +85,7 @@ public sealed class MissingProcessorTests
         storage.Log.Dispose();
     }
 
-    /// <returns>The last entry of the log.</returns>
+    /// <returns>The index of the last log entry.</returns>
     private long Start(params string[] processors)
     {
         using var storage = Open(processors);
@@ -89,5 +95,6 @@ public sealed class MissingProcessorTests
 
     private NodeStorage Open(params string[] processors) => NodeStorage.Open(
         _disk, s_options, s_identity, () => 0x111,
-        new KeyValueStore(processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default)))));
+        new KeyValueStore(
+            processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default)))));
 }

@@ -8,7 +8,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>The storage of a node through several starts. It records which entries were flushed. Each entry puts a different key.</summary>
+/// <summary>Drives a node's storage across restarts and tracks which entries were flushed. Each entry puts a different key.</summary>
 internal sealed class NodeStorageRig
 {
     public const string Home = "data";
@@ -114,7 +114,10 @@ internal sealed class NodeStorageRig
         if (!isReset)
             return;
         _term = 3;
-        Persist(new Persist(0, new HardState(3, MemberId.None, true, []), 0, [], index, 0, 0, []) { Base = new LogBase(index, 3, IsReset: true) });
+        Persist(new Persist(0, new HardState(3, MemberId.None, true, []), 0, [], index, 0, 0, [])
+        {
+            Base = new LogBase(index, 3, IsReset: true),
+        });
         _lastIndex = index;
         Machine = leader;
         Storage.Snapshots!.DeleteOlder();

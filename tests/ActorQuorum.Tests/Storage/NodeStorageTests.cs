@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>Starts from a snapshot and the log after it.</summary>
+/// <summary>Tests recovery from a snapshot and the log entries that follow it.</summary>
 [Trait("Row", "RP-8")]
 [Trait("Row", "RP-7")]
 public sealed class NodeStorageTests
@@ -110,7 +110,7 @@ public sealed class NodeStorageTests
         life.Durable.Snapshot.Index.ShouldBe(200);
         life.Durable.Base.ShouldBe(new LogBase(200, 3, IsReset: false));
         life.Durable.Entries.ShouldBeEmpty();
-        life.Durable.State.Term.ShouldBe(3, "the log cannot continue after a term that the node does not know");
+        life.Durable.State.Term.ShouldBe(3, "the node's term must be at least the snapshot's term");
         life.Storage.Notes.ShouldContain(note => note.Contains("continues after entry 200"));
         life.Write(3);
         life.Die();
@@ -128,7 +128,7 @@ public sealed class NodeStorageTests
         life.Start();
         life.Durable.Entries.Count.ShouldBe(10);
 
-        // The log has an entry with the same index, but another term.
+        // The log has an entry with the same index, but a different term.
         life.Storage.Snapshots!.Newest.ShouldNotBeNull();
         SnapshotRig.Take(life.Storage.Snapshots, SnapshotRig.Head(8, term: 2, life.Storage.ClusterId), life.Machine);
         life.Die();
@@ -178,7 +178,8 @@ public sealed class NodeStorageTests
         var refusal = Should.Throw<StorageDamagedException>(life.Start);
         refusal.File.ShouldBe(newest);
         refusal.Message.ShouldContain("the log starts after entry 50, but no valid snapshot contains the earlier ones");
-        refusal.Message.Contains("the checksum of", StringComparison.Ordinal).ShouldBe(!isDeleted, "the error says what is wrong with the snapshot");
+        refusal.Message.Contains("the checksum of", StringComparison.Ordinal)
+            .ShouldBe(!isDeleted, "the error says what is wrong with the snapshot");
         Image().ShouldBe(before);
 
         Dictionary<string, string> Image() => disk.Image().Where(file => !file.Key.EndsWith("holder", StringComparison.Ordinal))
@@ -186,7 +187,7 @@ public sealed class NodeStorageTests
     }
 
     [Fact]
-    public void A_missing_segment_is_noticed_although_there_is_a_snapshot()
+    public void A_missing_segment_is_detected_even_if_there_is_a_snapshot()
     {
         var disk = new SimulatedDisk(1);
         var life = new NodeStorageRig(disk);
@@ -213,7 +214,7 @@ public sealed class NodeStorageTests
     }
 
     [Fact]
-    public void A_snapshot_with_the_name_of_another_is_skipped()
+    public void A_misnamed_snapshot_is_skipped()
     {
         var disk = new SimulatedDisk(1);
         var life = new NodeStorageRig(disk);

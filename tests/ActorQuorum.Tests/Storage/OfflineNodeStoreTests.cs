@@ -11,7 +11,7 @@ using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>Commands change the data directory of a stopped node completely or not at all.</summary>
+/// <summary>Offline commands change a stopped node's data directory atomically.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class OfflineNodeStoreTests
@@ -38,7 +38,8 @@ public sealed class OfflineNodeStoreTests
             OfflineNodeStore.StoredState held = node.Read();
             (held.LastIndex, held.LastTerm, held.CommittedIndex, held.Term).ShouldBe((9, 4, 5, 6));
             IdentityFile identity = node.MakeSolo(held, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
-            (identity.ClusterId, identity.Incarnation, identity.ConfiguredAs, identity.Era).ShouldBe((0xA10EUL, 0x222UL, s_configured.ClusterId, 1));
+            (identity.ClusterId, identity.Incarnation, identity.ConfiguredAs, identity.Era)
+                .ShouldBe((0xA10EUL, 0x222UL, s_configured.ClusterId, 1));
         }
 
         using NodeStorage storage = Open(disk, out KeyValueStore machine);
@@ -111,7 +112,8 @@ public sealed class OfflineNodeStoreTests
                 (before, after) = (before + (isNew ? 0 : 1), after + (isNew ? 1 : 0));
                 isNew.ShouldBe(isNew || isDone, $"{steps} steps, {mode}: the reported change is durable");
                 int entries = isNew && isReset ? 0 : 9;
-                foreach (Entry entry in storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.Command && entry.Index > storage.Durable.Snapshot.Index))
+                long snapshotIndex = storage.Durable.Snapshot.Index;
+                foreach (Entry entry in storage.Durable.Entries.Where(e => e.Kind == EntryKind.Command && e.Index > snapshotIndex))
                     machine.Apply(entry.Index, entry.Payload);
                 SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(entries)), $"{steps} steps, {mode}");
                 storage.ClusterId.ShouldBe(isNew && !isReset ? 0xA10EUL : s_configured.ClusterId);
@@ -125,11 +127,12 @@ public sealed class OfflineNodeStoreTests
     }
 
     [Fact]
-    public void The_directory_of_a_running_node_or_of_another_node_and_an_empty_one_are_refused()
+    public void A_directory_that_is_in_use_or_empty_or_belongs_to_another_node_is_refused()
     {
         SimulatedDisk disk = Filled();
         using (DataDirectory.Open(disk, Home, s_configured.ClusterId, s_configured.Self.Id, "n1", () => 1))
-            Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Open(disk, s_options)).Message.ShouldContain("in use by another process");
+            Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Open(disk, s_options))
+                .Message.ShouldContain("in use by another process");
         Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Open(disk, s_options with { Name = "n2" }))
             .Message.ShouldContain("belongs to member n1");
         Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Open(disk, s_options with { DataDirectory = "elsewhere" }))
@@ -177,7 +180,10 @@ public sealed class OfflineNodeStoreTests
         alone.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
         (alone.Durable.Snapshot.Index, alone.Durable.LastIndex, alone.Durable.LastTerm).ShouldBe((5, 110, 7));
         alone.Durable.Entries.SkipLast(1).Select(Text).ShouldBe(
-            [.. Enumerable.Range(4, 6).Select(index => Text(EntryAt(index))), .. Enumerable.Range(10, 100).Select(index => Text(LargeAt(index)))]);
+        [
+            .. Enumerable.Range(4, 6).Select(index => Text(EntryAt(index))),
+            .. Enumerable.Range(10, 100).Select(index => Text(LargeAt(index))),
+        ]);
         disk.FilesUnder(Path.Combine(Home, "log-1")).Count.ShouldBeGreaterThan(3);
         SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(5)));
     }
@@ -205,7 +211,8 @@ public sealed class OfflineNodeStoreTests
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
 
         (SnapshotHead head, IdentityFile identity) = OfflineNodeStore.Restore(
-            disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options, () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
+            disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
+            () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
         (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
         using (NodeStorage storage = Open(disk, out KeyValueStore machine))
         {
@@ -217,7 +224,8 @@ public sealed class OfflineNodeStoreTests
         }
 
         Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Restore(
-                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options, () => 0x555, () => 0xCAFF, DateTimeOffset.UnixEpoch))
+                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
+                () => 0x555, () => 0xCAFF, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is already the data directory of a node");
     }
 
@@ -226,13 +234,14 @@ public sealed class OfflineNodeStoreTests
     [InlineData("data/snapshots/0000000000000005.snap")]
     [InlineData("data/joined")]
     [InlineData("data/notes.txt")]
-    public void A_snapshot_is_not_restored_over_remains_of_another_directory(string left)
+    public void A_snapshot_is_not_restored_over_leftover_files(string left)
     {
         var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [left] = [1, 2, 3] });
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
 
         Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Restore(
-                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options, () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch))
+                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
+                () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is not empty");
         disk.Bytes(left).ToArray().ShouldBe([1, 2, 3]);
         disk.List(Home).ShouldNotContain(IdentityFile.Name);
@@ -270,7 +279,8 @@ public sealed class OfflineNodeStoreTests
 
     private static NodeStorage Open(SimulatedDisk disk, out KeyValueStore machine, bool isClosed = true, params string[] processors)
     {
-        machine = new KeyValueStore(processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
+        machine = new KeyValueStore(
+            processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
         NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x999, machine);
         if (isClosed)
             storage.Log.Dispose();
@@ -283,7 +293,8 @@ public sealed class OfflineNodeStoreTests
         var disk = new SimulatedDisk(1);
         NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
-        storage.Log.Write([new Persist(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), last is { } own ? EntryAt(9) with { Payload = own } : EntryAt(9)], 9, 0, 1, [])]);
+        Entry lastEntry = last is { } payload ? EntryAt(9) with { Payload = payload } : EntryAt(9);
+        storage.Log.Write([new Persist(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), lastEntry], 9, 0, 1, [])]);
         storage.Log.Write([new Persist(0, state with { Term = 6 }, 0, [], 9, 0, 2, [])]);
         storage.Log.Flush();
         if (withSnapshot)

@@ -9,7 +9,7 @@ using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>A part of a data directory is lost. The node refuses to start, and deletes nothing.</summary>
+/// <summary>If part of a data directory is lost, the node refuses to start and deletes nothing.</summary>
 [Trait("Row", "RP-7")]
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
@@ -74,7 +74,8 @@ public sealed class PartialLossTests
         disk.Delete(s_identityPath);
         var join = new ClusterJoin(0xC1, new MemberId(7), [new(new(8), "n8", "h8:1", "h8:2")]);
 
-        RefusesAndKeepsAll(disk, () => NodeIdentity.Find(disk, s_options with { Join = join })).ShouldContain("data in log-1 and snapshots-1,");
+        RefusesAndKeepsAll(disk, () => NodeIdentity.Find(disk, s_options with { Join = join }))
+            .ShouldContain("data in log-1 and snapshots-1,");
     }
 
     [Fact]
@@ -113,7 +114,7 @@ public sealed class PartialLossTests
 
         using NodeStorage storage = Open(disk);
 
-        storage.Durable.LastIndex.ShouldBe(10, "nine entries, and the one that made it a cluster of one");
+        storage.Durable.LastIndex.ShouldBe(10, "nine entries plus the solo configuration entry");
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
     }
 
@@ -160,7 +161,8 @@ public sealed class PartialLossTests
         var disk = new SimulatedDisk(1);
         using NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
-        Entry[] entries = [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];
+        Entry[] entries =
+            [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];
         storage.Log.Write([new Persist(0, state, 0, [.. entries], 9, 0, 1, [])]);
         storage.Log.Flush();
         var store = new KeyValueStore();

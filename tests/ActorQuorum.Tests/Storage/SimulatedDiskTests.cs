@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>The tests of crashes rely on these faults of the simulated disk.</summary>
+/// <summary>Verifies the simulated faults that the crash tests rely on.</summary>
 public sealed class SimulatedDiskTests
 {
     [Fact]

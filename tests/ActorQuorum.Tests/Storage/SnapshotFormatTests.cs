@@ -7,7 +7,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;
 
-/// <summary>Compares the bytes of a snapshot with docs/storage.md, and damages them in every way.</summary>
+/// <summary>Checks the snapshot format against docs/storage.md, and that every kind of damage is detected.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotFormatTests
 {
@@ -52,13 +52,13 @@ public sealed class SnapshotFormatTests
         }
 
         BinaryPrimitives.ReadInt64LittleEndian(_whole.AsSpan(at + 8)).ShouldBe(_whole.Length);
-        (_whole.Length % 512).ShouldBe(32, "etcd's clients assume that the hash follows");
+        (_whole.Length % 512).ShouldBe(32, "etcd clients detect the trailing hash by this remainder");
         _whole[^32..].ShouldBe(SHA256.HashData(_whole.AsSpan(0, _whole.Length - 32)));
         state.ShouldBe(StateMachines.StateStream.Of(_store).Bytes);
     }
 
     [Fact]
-    public void Every_flipped_bit_is_found()
+    public void Every_flipped_bit_is_detected()
     {
         for (int at = 0; at < _whole.Length; at++)
         {
@@ -69,7 +69,7 @@ public sealed class SnapshotFormatTests
     }
 
     [Fact]
-    public void Truncated_and_extended_files_are_found()
+    public void Truncated_and_extended_files_are_detected()
     {
         for (int length = 0; length < _whole.Length; length++)
             Should.Throw<SnapshotDamagedException>(() => Read(_whole[..length], out _), $"{length} bytes");
@@ -78,7 +78,7 @@ public sealed class SnapshotFormatTests
     }
 
     [Fact]
-    public void A_missing_repeated_or_moved_block_is_found()
+    public void A_missing_repeated_or_moved_block_is_detected()
     {
         int head = BinaryPrimitives.ReadInt32LittleEndian(_whole.AsSpan(12));
         byte[] first = _whole[head..(head + 108)];
@@ -86,7 +86,10 @@ public sealed class SnapshotFormatTests
         byte[] rest = _whole[(head + 216)..];
         byte[] start = _whole[..head];
         Read([.. start, .. first, .. second, .. rest], out _);
-        foreach (byte[] damaged in (byte[][])[[.. start, .. second, .. rest], [.. start, .. first, .. first, .. second, .. rest], [.. start, .. second, .. first, .. rest]])
+        byte[] missing = [.. start, .. second, .. rest];
+        byte[] repeated = [.. start, .. first, .. first, .. second, .. rest];
+        byte[] moved = [.. start, .. second, .. first, .. rest];
+        foreach (byte[] damaged in (byte[][])[missing, repeated, moved])
             Should.Throw<SnapshotDamagedException>(() => Read(damaged, out _));
     }
 

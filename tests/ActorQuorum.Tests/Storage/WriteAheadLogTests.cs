@@ -70,7 +70,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void Readable_bytes_of_a_failed_flush_are_not_recovered()
+    public void Recovery_after_a_failed_flush_returns_only_durable_records()
     {
         var rig = new LogRig();
         WriteAheadLog log = LogRig.Open(rig.Disk, out _);
@@ -100,7 +100,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void A_crash_at_any_step_of_a_new_segment_leaves_a_usable_log()
+    public void A_crash_at_any_step_of_creating_a_segment_leaves_a_usable_log()
     {
         bool isDone = false;
         for (int steps = 0; !isDone; steps++)
@@ -212,7 +212,7 @@ public sealed class WriteAheadLogTests
 
                 LogRig.Open(rig.Disk, out RecoveredLog recovered).Dispose();
 
-                // The flush of the entries has succeeded after the first step, and the write of the mark fails.
+                // The first step flushes the entries. If the power fails after that, only the mark is lost.
                 recovered.Groups[1].Entries.Count.ShouldBeInRange(steps == 0 ? 1 : 3, 3);
             }
         }
@@ -231,7 +231,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void A_batch_without_work_writes_nothing()
+    public void An_empty_batch_writes_nothing()
     {
         var disk = new SimulatedDisk(1);
         using WriteAheadLog log = LogRig.Open(disk, out _);
@@ -312,7 +312,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void A_record_over_the_limit_is_refused_before_anything_of_its_batch_is_written()
+    public void An_oversized_record_is_refused_before_any_part_of_its_batch_is_written()
     {
         var disk = new SimulatedDisk(1);
         using WriteAheadLog log = WriteAheadLog.Open(disk, LogRig.Directory, LogRig.Options with { MaxRecordBytes = 1000 }, out _);

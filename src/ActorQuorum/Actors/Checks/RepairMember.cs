@@ -1,6 +1,4 @@
 namespace ActorQuorum.Actors.Checks;
 
-/// <summary>The leader's state check has found a damaged member. The ElectionActor tells it to replace its state, if all voters answer.</summary>
-/// <param name="Member">The damaged member.</param>
-/// <param name="Check">The number of the check.</param>
+/// <summary>Asks the ElectionActor to make a damaged member replace its state, provided that all voters are reachable.</summary>
 internal sealed record RepairMember(MemberId Member, long Check);

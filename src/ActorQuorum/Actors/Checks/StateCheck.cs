@@ -4,11 +4,7 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Actors.Checks;
 
 /// <summary>The leader's comparison of the voters' states at one revision.</summary>
-/// <param name="number">The number of the check.</param>
-/// <param name="leader">The leader.</param>
-/// <param name="voters">The voters that were asked, including the leader.</param>
-/// <param name="began">The start time of the check.</param>
-/// <param name="timeout">The minimum time to wait for missing answers.</param>
+/// <remarks>The voters include the leader. The timeout is the minimum time to wait for missing replies.</remarks>
 internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollection<MemberId> voters, TimeSpan began, TimeSpan timeout)
 {
     private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
@@ -17,18 +13,14 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
 
     public long Number => number;
 
-    /// <summary>Whether all voters have answered, or the time is up.</summary>
     public bool IsOver(TimeSpan now) => _answers.Count == voters.Count || now >= _deadline;
 
-    /// <summary>Adds the answer of a member.</summary>
-    /// <param name="member">The member.</param>
-    /// <param name="hash">The hash of its state. Null if it could not compute it.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Records a member's reply. The hash is null if the member could not compute it.</summary>
     public void Add(MemberId member, ulong? hash, TimeSpan now)
     {
         if (voters.Contains(member)) _answers[member] = hash;
 
-        // The time to hash a large state is unknown. So the others get as much time again as the leader needed.
+        // Hashing a large state can take arbitrarily long, so wait for the other voters at least as long as the leader took.
         if (member == leader) _deadline = now + Max(timeout, now - began);
     }
 
@@ -52,7 +44,8 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
         bool IsMissing(MemberId member) => _answers.GetValueOrDefault(member) is null;
         return new([], [])
         {
-            IsDisputed = groups.Count > 1 && !groups.Exists(group => membership.IsQuorum(member => group.Contains(member) || IsMissing(member))),
+            IsDisputed = groups.Count > 1
+                && !groups.Exists(group => membership.IsQuorum(member => group.Contains(member) || IsMissing(member))),
             IsOpen = groups.Count > 1,
         };
     }
@@ -63,14 +56,14 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
 /// <param name="Damaged">The voters that differ from the majority.</param>
 internal readonly record struct StateVerdict(ImmutableArray<MemberId> Agreeing, ImmutableArray<MemberId> Damaged)
 {
-    /// <summary>Whether all voters have a hash. Only then can one of them lose its state without a risk.</summary>
+    /// <summary>Whether every voter reported a hash. Only then is it safe for a voter to discard its state.</summary>
     public bool IsComplete { get; init; }
 
-    /// <summary>Whether voters differ, and no majority agrees.</summary>
+    /// <summary>Whether the reported hashes differ and none of them has a majority.</summary>
     public bool IsOpen { get; init; }
 
     /// <summary>
-    /// Whether the voters without a hash could not give any state a majority either. Then it is unknown which state is right.
+    /// Whether no hash could reach a majority even with the missing replies. The correct state then cannot be determined.
     /// </summary>
     public bool IsDisputed { get; init; }
 }

@@ -12,14 +12,14 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
     private bool _couldVote;
     private bool _saidForeign;
 
-    /// <summary>Checks the core; called at each tick.</summary>
     public void Check(RaftCore core, TimeSpan now)
     {
         if (core.IsFoundedElsewhere && !_saidForeign)
         {
             _saidForeign = true;
             logger.LogError(
-                "{Node} has founded a new cluster, but its configured cluster already exists and has this node as a member. It ignores the leader of that cluster. "
+                "{Node} has founded a new cluster, but its configured cluster already exists and has this node as a member. "
+                + "It ignores the leader of that cluster. "
                 + "If its data directory was lost, stop the node, empty the directory, and start the node with --join", self);
         }
 

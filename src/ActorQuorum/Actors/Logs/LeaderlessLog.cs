@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Logs;
 
 /// <summary>
-/// Logs a warning, with the missing members, when there has been no leader for some time. Also logs when this node was removed.
+/// Logs a warning that lists the unreachable members when there has been no leader for a while. Also logs this node's removal.
 /// </summary>
 internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers)
 {
@@ -17,7 +17,6 @@ internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers)
     private TimeSpan _next;
     private bool _wasDetached;
 
-    /// <summary>Checks whether there is a leader. Called at each tick.</summary>
     public void Check(TimeSpan now)
     {
         if (view.IsDetached && !_wasDetached)
@@ -44,10 +43,13 @@ internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers)
         var missing = voters.Where(voter => voter.Id != self.Id && !peers.GetConnectionStatus(voter.Id).IsConnected).ToList();
         var needed = (voters.Count / 2) + 1;
         if (voters.Count - missing.Count >= needed)
-            logger.LogWarning("{Node} has had no leader for {Seconds:0} s, although a majority of the members is connected", self.Name, silence.TotalSeconds);
+            logger.LogWarning(
+                "{Node} has had no leader for {Seconds:0} s, although a majority of the members is connected",
+                self.Name, silence.TotalSeconds);
         else
             logger.LogWarning(
                 "{Node} has had no leader for {Seconds:0} s: {Needed} of {All} members are needed, but {Missing} cannot be reached",
-                self.Name, silence.TotalSeconds, needed, voters.Count, string.Join(", ", missing.Select(member => $"{member.Name} ({member.PeerAddress})")));
+                self.Name, silence.TotalSeconds, needed, voters.Count,
+                string.Join(", ", missing.Select(member => $"{member.Name} ({member.PeerAddress})")));
     }
 }

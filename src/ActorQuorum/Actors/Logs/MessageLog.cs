@@ -15,7 +15,9 @@ internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, str
         switch (message)
         {
             case Heartbeat heartbeat:
-                logger.LogTrace("{Node} resets its election deadline: heartbeat {Round} of {From} term {Term}", self, heartbeat.Round, from, message.Term);
+                logger.LogTrace(
+                    "{Node} resets its election deadline: heartbeat {Round} of {From} term {Term}",
+                    self, heartbeat.Round, from, message.Term);
                 break;
             case HeartbeatReply:
                 logger.LogTrace("{Node} heard {From} term {Term}", self, from, message.Term);
@@ -26,7 +28,6 @@ internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, str
         }
     }
 
-    /// <summary>Logs messages that are sent at once, and those that are sent when the current batch is durable.</summary>
     public void Sent(Effects effects)
     {
         if (!logger.IsEnabled(LogLevel.Debug)) return;
@@ -43,10 +44,15 @@ internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, str
 
     private static string Text(RaftMessage message) => message switch
     {
-        RequestVote m => $"{(m.IsPreVote ? "pre-vote" : "vote")} wanted, term {m.Term}, log ends at {m.LastLogIndex} of term {m.LastLogTerm}",
+        RequestVote m =>
+            $"{(m.IsPreVote ? "pre-vote" : "vote")} requested, term {m.Term}, log ends at {m.LastLogIndex} of term {m.LastLogTerm}",
         RequestVoteReply m => $"{(m.IsPreVote ? "pre-vote" : "vote")} {(m.IsGranted ? "granted" : "refused")}, term {m.Term}",
-        AppendEntries { Entries.IsEmpty: true } m => $"append nothing after {m.PreviousIndex} of term {m.PreviousTerm}, commit {m.CommitIndex}, term {m.Term}; resets the deadline",
-        AppendEntries m => $"append {m.PreviousIndex + 1}..{m.PreviousIndex + m.Entries.Length} after term {m.PreviousTerm}, commit {m.CommitIndex}, term {m.Term}; resets the deadline",
+        AppendEntries { Entries.IsEmpty: true } m =>
+            $"append nothing after {m.PreviousIndex} of term {m.PreviousTerm}, "
+            + $"commit {m.CommitIndex}, term {m.Term}; resets the deadline",
+        AppendEntries m =>
+            $"append {m.PreviousIndex + 1}..{m.PreviousIndex + m.Entries.Length} after term {m.PreviousTerm}, "
+            + $"commit {m.CommitIndex}, term {m.Term}; resets the deadline",
         AppendEntriesReply { IsSuccess: true } m => $"holds up to {m.MatchIndex}, term {m.Term}",
         AppendEntriesReply m => $"refuses after {m.MatchIndex}, may agree at {m.HintIndex} of term {m.HintTerm}, term {m.Term}",
         TimeoutNow m => $"campaign now, term {m.Term}",

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Logs;
 
-/// <summary>Logs which members lack processors of this node, so that an outdated build is noticed before the first call.</summary>
+/// <summary>Logs members that lack any of this node's processors, so that an outdated build is noticed early.</summary>
 internal sealed class ProcessorLog(ILogger logger, string self, Func<MemberId, string> nameOf)
 {
     private const int NamesShown = 20;
@@ -17,7 +17,8 @@ internal sealed class ProcessorLog(ILogger logger, string self, Func<MemberId, s
         if (names.Length == 0) return;
         var more = names.Length > NamesShown ? $" and {names.Length - NamesShown} more" : "";
         logger.LogWarning(
-            "{Member} runs a build without the processors {Processors}. The leader {Node} refuses commands for them while that member is connected",
+            "{Member} runs a build without the processors {Processors}. "
+            + "The leader {Node} refuses commands for them while that member is connected",
             nameOf(member), string.Join(", ", names.Take(NamesShown)) + more, self);
     }
 }

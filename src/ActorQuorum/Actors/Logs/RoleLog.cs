@@ -9,7 +9,7 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
     private Role _shown = Role.Follower;
     private (MemberId Leader, long Term) _followed;
 
-    /// <summary>Whether this node has led and has heard no other leader since.</summary>
+    /// <summary>Whether this node has been the leader and has not heard from another leader since.</summary>
     private bool _hasLedSince;
 
     public void Write(RoleChange change)
@@ -27,7 +27,7 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
         _shown = change.To;
         if (from == change.To && change.To == Role.Follower)
         {
-            // The follower suspected its leader, but then heard from it again. So nothing has changed.
+            // A follower that timed out and then heard from the same leader again has nothing new to log.
             if (change.Leader.IsNone || _followed == (change.Leader, change.Term)) return;
             _followed = (change.Leader, change.Term);
             logger.LogInformation("{Node} follows {Leader} term {Term}", self, nameOf(change.Leader), change.Term);
@@ -41,10 +41,11 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
     private string Reason(RoleChange change) => change.Cause switch
     {
         RoleCause.LeaderSilent or RoleCause.PreVotesWon when change.Other.IsNone => "no leader yet",
-        RoleCause.LeaderSilent or RoleCause.PreVotesWon when _hasLedSince => "no leader since it led",
-        RoleCause.LeaderSilent or RoleCause.PreVotesWon => $"no message from {nameOf(change.Other)} for {change.Silence.TotalMilliseconds:F0} ms",
+        RoleCause.LeaderSilent or RoleCause.PreVotesWon when _hasLedSince => "no leader since it stepped down",
+        RoleCause.LeaderSilent or RoleCause.PreVotesWon =>
+            $"no message from {nameOf(change.Other)} for {change.Silence.TotalMilliseconds:F0} ms",
         RoleCause.VotesWon => $"votes {string.Join(", ", change.Votes.Select(nameOf).Order(StringComparer.Ordinal))}",
-        RoleCause.ElectionLost => "no majority for it",
+        RoleCause.ElectionLost => "lost the election",
         RoleCause.HigherTerm => $"{nameOf(change.Other)} has a higher term",
         RoleCause.LeaderHeard => $"{nameOf(change.Leader)} leads",
         RoleCause.QuorumLost => "no majority answers",

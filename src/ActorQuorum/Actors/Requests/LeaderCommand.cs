@@ -3,20 +3,20 @@ using ActorQuorum.Core.Raft;
 namespace ActorQuorum.Actors.Requests;
 
 /// <summary>
-/// A command that the leader proposes by itself. There is at most one at a time. The next one waits until this node has applied it, so that
-/// no command is repeated without need.
+/// Tracks a command that the leader proposes on its own initiative. To avoid duplicates, the next command is not proposed until
+/// this node has applied the previous one.
 /// </summary>
-/// <param name="id">The number of the command in messages to the core. It differs from the ids of requests, which are positive, and of
-/// expired leases, which count down from 0.</param>
+/// <param name="id">
+/// The request id used with the core. It must not collide with client requests (positive) or lease expiries (-1 downwards).
+/// </param>
 internal sealed class LeaderCommand(long id)
 {
     private bool _isSent;
     private long _lastIndex;
 
-    /// <summary>The number in messages to the core.</summary>
     public long Id => id;
 
-    /// <summary>This node has become the leader. Its log can contain such commands of earlier leaders.</summary>
+    /// <summary>Called when this node becomes the leader. The log may hold unapplied commands from earlier leaders.</summary>
     public void Restart(long lastIndex) => (_isSent, _lastIndex) = (false, lastIndex);
 
     /// <summary>Whether the state includes the effect of all earlier commands.</summary>

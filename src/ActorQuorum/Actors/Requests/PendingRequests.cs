@@ -5,10 +5,10 @@ using ActorQuorum.Metrics;
 namespace ActorQuorum.Actors.Requests;
 
 /// <summary>
-/// The unanswered requests of a node. Each one ends exactly once: with an answer, with an error, or because its client has stopped waiting.
+/// A node's unanswered requests. Each completes exactly once: with a result, with an error or by cancellation.
 /// </summary>
 /// <param name="maxRequests">The maximum number of requests: the sum of the limits of this node and all nodes that forward to it.</param>
-/// <param name="maxBytes">The maximum size of all requests together.</param>
+/// <param name="maxBytes">The maximum total size of the requests.</param>
 /// <param name="seed">Determines the first request id of this process.</param>
 internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong seed)
 {
@@ -27,8 +27,8 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
     public int Count => _byId.Count;
 
     /// <summary>
-    /// Whether the limit is reached. Each member limits its own requests. But when clients stop waiting, their member admits new requests
-    /// while the old ones are still pending on the leader.
+    /// Whether the limit is reached. This can happen even though each member limits its own requests: when clients cancel, their
+    /// member admits new requests while the old ones are still pending on the leader.
     /// </summary>
     public bool IsFull => _byId.Count >= maxRequests || _sizeBytes >= maxBytes;
 
@@ -42,17 +42,16 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
         _sizeBytes += request.Payload.Length;
     }
 
-    /// <summary>Returns the request with this id, or null if it has ended.</summary>
     public Request? Find(long id) => _byId.GetValueOrDefault(id);
 
-    /// <summary>Lets a request wait until a leader is known.</summary>
+    /// <summary>Defers a request until it can be routed again, typically when a leader is known.</summary>
     public void Wait(Request request)
     {
         request.Stage = RequestStage.Waiting;
         _waiting[request.Id] = request;
     }
 
-    /// <summary>Removes and returns the requests that wait for a leader, oldest first.</summary>
+    /// <summary>Removes and returns the deferred requests, oldest first.</summary>
     public ImmutableArray<Request> TakeWaiting()
     {
         if (_waiting.Count == 0) return [];
@@ -61,7 +60,6 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
         return waiting;
     }
 
-    /// <summary>Records that a command is in the log.</summary>
     public void Logged(Accepted accepted)
     {
         if (Find(accepted.RequestId) is not { } request) return;
@@ -89,13 +87,12 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
 
     public ImmutableArray<Request> LoggedUpTo(long index) => [.. _byPosition.TakeWhile(p => p.Key.Index <= index).Select(p => p.Value)];
 
-    /// <summary>Ends a request.</summary>
-    /// <returns>False if it had already ended.</returns>
+    /// <summary>Returns false if the request has already completed.</summary>
     public bool Remove(Request request)
     {
         if (request.Stage == RequestStage.InLog) _byPosition.Remove(request.Position);
 
-        // Remove it now and not when a leader is found. Without a quorum that may never happen, and abandoned requests would accumulate.
+        // Do not leave this until a leader is elected. Without a quorum that may never happen, and abandoned requests would pile up.
         else if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (!_byId.Remove(request.Id)) return false;
         _sizeBytes -= request.Payload.Length;
@@ -104,7 +101,6 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
 
     public ImmutableArray<Request> Forwarded() => [.. _byId.Values.Where(request => request.Stage == RequestStage.Forwarded)];
 
-    /// <summary>Returns the requests whose deadline has passed.</summary>
     public ImmutableArray<Request> Overdue(TimeSpan now) => [.. _byId.Values.Where(request => request.Deadline <= now)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];

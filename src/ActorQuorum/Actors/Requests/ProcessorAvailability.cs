@@ -5,23 +5,25 @@ using ActorQuorum.Processors;
 namespace ActorQuorum.Actors.Requests;
 
 /// <summary>
-/// Tracks which processors the other members have. The leader logs no command that a reachable member cannot apply, because that member
-/// would have to stop. It asks each member that answers heartbeats until the member replies, and repeats the question from time to time. So
-/// lost messages and unnoticed restarts do no harm. A member that was silent for an election timeout delays no command.
+/// Tracks which processors the other members have. The leader never appends a command that a reachable member cannot apply,
+/// because that member would have to stop.
 /// </summary>
-/// <param name="own">This node's processors. If there are none, no member is asked, because all commands for processors are
-/// refused.</param>
-/// <param name="silence">The election timeout. A silent member counts as reachable for this long, and has this long to answer.</param>
-/// <param name="ask">Sends a question with this number. Returns whether it was sent.</param>
-/// <param name="firstNumber">The first question number of this process.</param>
+/// <remarks>
+/// The leader polls every member that responds to heartbeats, so lost messages and undetected restarts are harmless. A member
+/// that has been silent for an election timeout does not delay commands.
+/// </remarks>
+/// <param name="own">This node's processors. If empty, all processor commands are refused and no member is polled.</param>
+/// <param name="silence">The election timeout. A silent member counts as reachable for this long, and has this long to reply.</param>
+/// <param name="ask">Sends a request with the given number, and returns whether it was sent.</param>
+/// <param name="firstNumber">The first request number of this process.</param>
 /// <param name="log">Logs missing processors.</param>
 internal sealed class ProcessorAvailability(
     ImmutableArray<string> own, TimeSpan silence, Func<MemberId, long, bool> ask, long firstNumber, ProcessorLog log)
 {
-    /// <summary>How often a member is asked again after it has answered, or after its time to answer is over.</summary>
+    /// <summary>The polling interval once a member has replied or timed out.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>The number of unanswered questions after which a member counts as not answering.</summary>
+    /// <summary>The number of requests sent to a member before it times out.</summary>
     private const int Questions = 4;
 
     private readonly SortedDictionary<MemberId, ProcessorState> _others = [];
@@ -29,7 +31,6 @@ internal sealed class ProcessorAvailability(
 
     private enum CommandSupport
     {
-        /// <summary>The member is not reachable.</summary>
         Unreachable,
 
         /// <summary>The member is reachable, and still has time to answer.</summary>
@@ -38,18 +39,16 @@ internal sealed class ProcessorAvailability(
         /// <summary>The member is reachable, but has not answered in time.</summary>
         NoAnswer,
 
-        /// <summary>The member cannot apply the command.</summary>
         Lacks,
 
-        /// <summary>The member can apply the command.</summary>
         Has,
     }
 
     public ImmutableArray<string> Own => own;
 
     /// <summary>
-    /// Called when this node becomes the leader. No member has answered a heartbeat yet, but commands that waited for a leader arrive at
-    /// once. Therefore all connected members count as reachable for one election timeout.
+    /// Called when this node becomes the leader. Commands that were waiting for a leader arrive before any heartbeat reply, so
+    /// all connected members count as reachable for one election timeout.
     /// </summary>
     public void Begin(IEnumerable<MemberId> others, TimeSpan now)
     {
@@ -67,17 +66,16 @@ internal sealed class ProcessorAvailability(
         if (now >= state.AskNext) Ask(member, state, now);
     }
 
-    /// <summary>A connection was lost. The member may come back as a new process with another build.</summary>
+    /// <summary>Forgets the member's processors, because it may restart with a different build.</summary>
     public void RecordDisconnect(MemberId member, TimeSpan now)
     {
         if (_others.TryGetValue(member, out var state)) Expect(member, state.HeardAt, now);
     }
 
-    /// <summary>Records which processors a member has.</summary>
-    /// <returns>Whether this is new information.</returns>
+    /// <summary>Returns whether the reply contained new information.</summary>
     public bool RecordProcessors(MemberId member, long number, ImmutableArray<string> names)
     {
-        // An answer to an older question may come from a process that has ended.
+        // A reply to an older request may come from a process that has since exited.
         if (!_others.TryGetValue(member, out var state) || state.Number != number) return false;
         if (state.Names is { } known && known.AsSpan().SequenceEqual(names.AsSpan())) return false;
         state.Names = names;
@@ -85,10 +83,10 @@ internal sealed class ProcessorAvailability(
         return true;
     }
 
-    /// <summary>Whether a command can be logged now.</summary>
-    /// <param name="processor">The processor that the command is for.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="rejection">Why the command is refused. Null if that is not known yet.</param>
+    /// <summary>
+    /// Returns whether a command for the processor can be appended to the log now. If not, <paramref name="rejection"/> is the
+    /// reason, or null while replies are still outstanding.
+    /// </summary>
     public bool Admits(string processor, TimeSpan now, out string? rejection)
     {
         rejection = null;
@@ -125,7 +123,7 @@ internal sealed class ProcessorAvailability(
         return now - state.Since < silence ? CommandSupport.Asked : CommandSupport.NoAnswer;
     }
 
-    /// <summary>Treats a member as reachable but without an answer, unless messages to it certainly cannot be sent.</summary>
+    /// <summary>Sends a new request and marks the member's reply as outstanding. Forgets the member if sending fails.</summary>
     private void Expect(MemberId member, TimeSpan heardAt, TimeSpan now)
     {
         var state = new ProcessorState(++_number, heardAt, now);
@@ -144,13 +142,13 @@ internal sealed class ProcessorAvailability(
     {
         private bool _hasAnswered;
 
-        /// <summary>The number of the question that the member was asked.</summary>
+        /// <summary>The request number that the member's reply must carry.</summary>
         public long Number => number;
 
         /// <summary>When the member was last reachable, or is assumed to have been.</summary>
         public TimeSpan HeardAt { get; private set; } = heardAt;
 
-        /// <summary>The time since which the member could have answered.</summary>
+        /// <summary>When the reply timeout started.</summary>
         public TimeSpan Since { get; private set; } = now;
 
         public TimeSpan AskNext { get; set; }

@@ -8,7 +8,7 @@ internal interface IReplyTo
 {
     void Answer(CommandResult result);
 
-    /// <summary>Returns a state from which the query can be answered.</summary>
+    /// <summary>Provides the state from which to answer the query.</summary>
     void Show(IStateView view);
 
     void Fail(QuorumError error, string message);
@@ -16,7 +16,7 @@ internal interface IReplyTo
 
 internal enum RequestStage
 {
-    /// <summary>Waits for a leader, or for information that the leader needs first. Nothing was done for the request.</summary>
+    /// <summary>Waiting for a leader, or for information that the leader needs. The request has had no effect so far.</summary>
     Waiting,
 
     /// <summary>Handed to this node's core.</summary>
@@ -25,7 +25,7 @@ internal enum RequestStage
     /// <summary>In this node's log, at <see cref="Request.Position"/>.</summary>
     InLog,
 
-    /// <summary>A confirmed read that waits for the state machine.</summary>
+    /// <summary>A confirmed read that is waiting for the state machine.</summary>
     InStorage,
 
     /// <summary>Sent to the leader.</summary>
@@ -39,10 +39,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public RequestKind Kind { get; } = kind;
 
-    /// <summary>Whether the request adds nothing to the log, so that it can be repeated.</summary>
+    /// <summary>Whether the request adds nothing to the log, which makes it safe to retry.</summary>
     public bool IsQuery => Kind is RequestKind.Query or RequestKind.Lease;
 
-    /// <summary>How fresh a query's answer must be.</summary>
     public Consistency Consistency { get; } = consistency;
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;

@@ -10,15 +10,15 @@ namespace ActorQuorum.Actors.Requests;
 /// </summary>
 internal sealed class RequestOutbox(IPeers peers)
 {
-    // Larger requests are sent at once, so that the sender learns whether they were too large. A full batch always fits into a frame.
+    // Larger requests are sent immediately, so that the sender learns if they exceed the frame size. A full batch never does.
     private const int SmallBytes = 16 << 10;
     private const int BatchBytes = 32 << 10;
     private const int OverheadBytes = 64;
 
-    // The total size of large replies between two ticks. More could fill the queue of a connection, which would then be closed.
+    // Limits the large replies sent per tick. More could overflow the connection's queue, which would close the connection.
     private const int LargeRepliesBytes = 4 << 20;
 
-    // The total size of large replies that wait for the next ticks.
+    // Limits the large replies queued for later ticks.
     private const int WaitingRepliesBytes = 32 << 20;
 
     private readonly Dictionary<MemberId, Batch> _batches = [];
@@ -27,8 +27,7 @@ internal sealed class RequestOutbox(IPeers peers)
     private int _largeBytes;
     private int _waitingBytes;
 
-    /// <summary>Sends a request to the leader.</summary>
-    /// <returns>False if it was certainly not sent.</returns>
+    /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
     public bool Send(MemberId to, Forward forward)
     {
         if (forward.Payload.Length > SmallBytes) return peers.Send(to, forward);
@@ -37,7 +36,7 @@ internal sealed class RequestOutbox(IPeers peers)
         return true;
     }
 
-    /// <summary>Called once per heartbeat: large replies can be sent again.</summary>
+    /// <summary>Renews the budget for large replies. Called once per heartbeat.</summary>
     public void Tick()
     {
         _largeBytes = 0;
@@ -72,8 +71,7 @@ internal sealed class RequestOutbox(IPeers peers)
         }
     }
 
-    /// <summary>Sends what the turn has collected.</summary>
-    /// <returns>The requests that were certainly not sent.</returns>
+    /// <summary>Sends the batches collected during the turn, and returns the requests that definitely were not sent.</summary>
     public IReadOnlyList<Forward> Flush()
     {
         foreach (var (to, batch) in _batches) Empty(to, batch);
@@ -92,11 +90,12 @@ internal sealed class RequestOutbox(IPeers peers)
     }
 
     /// <summary>
-    /// Replaces a reply that exceeds the frame size or the queue with an error, so that the follower does not wait in vain.
+    /// Sends an error in place of a reply that is too large for a frame or the queue, so that the follower need not time out.
     /// </summary>
     private void Lose(MemberId to, ForwardReply reply, int size) => Send(to, new ForwardReply(
         reply.RequestId, null, QuorumError.OutcomeUnknown,
-        $"the command was applied, but the leader's answer of {size} bytes is too large for a message between nodes; send the request to the leader, or ask for less data"));
+        $"the command was applied, but the leader's answer of {size} bytes is too large for a message between nodes; "
+        + "send the request to the leader, or ask for less data"));
 
     private static int SizeOf(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
 
@@ -108,7 +107,7 @@ internal sealed class RequestOutbox(IPeers peers)
         return batch;
     }
 
-    /// <summary>Sends a batch. Replies that cannot be sent are lost with their connection.</summary>
+    /// <summary>Sends a batch. Replies that cannot be sent are dropped, and the follower notices the lost connection.</summary>
     private void Empty(MemberId to, Batch batch)
     {
         if (!Send(to, batch)) _unsent.AddRange(batch.Forwards);

@@ -14,7 +14,7 @@ internal sealed partial class SnapshotActor
     /// <summary>The maximum number of exported snapshots on disk or in memory, including superseded ones.</summary>
     private const int MaxExported = 2;
 
-    /// <summary>How often to check whether the disk has room for a superseded snapshot that is still read.</summary>
+    /// <summary>How often to check whether the disk has room to keep a superseded snapshot that is still being read.</summary>
     private static readonly TimeSpan RoomPeriod = TimeSpan.FromSeconds(1);
 
     private readonly List<ExportRequest> _waiting = [];
@@ -29,17 +29,18 @@ internal sealed partial class SnapshotActor
         var callers = _waiting.Count + (_draft?.Exports.Count ?? 0) + _exports.Count;
         if (callers >= MaxExports)
         {
-            request.Failed(QuorumError.Overloaded, $"overloaded: {callers} callers wait for a snapshot of {_node.Name} or read one; repeat the request later");
+            request.Failed(QuorumError.Overloaded,
+                $"overloaded: {callers} callers are already exporting a snapshot of {_node.Name}; retry later");
             return;
         }
 
         if (_waiting.Count == 0 && Exported >= MaxExported)
         {
-            request.Failed(QuorumError.Overloaded, $"overloaded: {MaxExported} snapshots of {_node.Name} are being read; repeat the request later");
+            request.Failed(QuorumError.Overloaded, $"overloaded: {MaxExported} snapshots of {_node.Name} are being read; retry later");
             return;
         }
 
-        // All waiting callers get the same snapshot, which begins after their requests.
+        // All waiting callers get the same snapshot, which is started after their requests arrived.
         if (_waiting.Count == 0) _waitingSince = _context.Now;
         _waiting.Add(request);
         _context.Storage.Tell(SnapshotRequested.Instance);
@@ -66,7 +67,7 @@ internal sealed partial class SnapshotActor
 
     private void WatchExports()
     {
-        // A requested snapshot begins at once, unless nothing was applied yet.
+        // A requested snapshot starts immediately unless no entry has been applied yet.
         if (_waiting.Count > 0 && _draft is null && _context.Now - _waitingSince > Timeout) FailWaiting();
         if (!AreSupersededRead || _context.Now < _nextRoomCheck) return;
         _nextRoomCheck = _context.Now + RoomPeriod;
@@ -80,7 +81,8 @@ internal sealed partial class SnapshotActor
     private void FailWaiting()
     {
         foreach (var request in _waiting)
-            request.Failed(QuorumError.TimedOut, $"{_node.Name} has not applied any entries yet; ask another member, or wait until this one has caught up");
+            request.Failed(QuorumError.TimedOut,
+                $"{_node.Name} has not applied any entries yet; ask another member, or wait until this one has caught up");
         _waiting.Clear();
     }
 
@@ -95,9 +97,11 @@ internal sealed partial class SnapshotActor
         {
             if (export.CutOff.IsCancellationRequested) continue;
             _logger.LogWarning(
-                "{Node} cancels the export of its snapshot up to entry {Index}, because the disk has no room for this one and a newer one. Free some space, and save the snapshot again.",
+                "{Node} cancels the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
+                + "and a newer one. Free some space, and save the snapshot again.",
                 _node.Name, export.Head.Index);
-            export.End($"the disk of {_node.Name} has no room for this snapshot and a newer one; free some space, and save the snapshot again");
+            export.End(
+                $"the disk of {_node.Name} has no room for this snapshot and a newer one; free some space, and save the snapshot again");
         }
     }
 }

@@ -4,7 +4,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <content>Hashes the state in pieces and at a limited speed, so that members can compare it.</content>
+/// <content>Hashes the state incrementally and at a limited rate, so that members can compare their states.</content>
 internal sealed partial class SnapshotActor
 {
     private readonly RateBound _hashing;

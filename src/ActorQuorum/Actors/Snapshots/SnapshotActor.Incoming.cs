@@ -22,9 +22,7 @@ internal sealed partial class SnapshotActor
 
         public bool IsOpen { get; set; }
 
-        /// <summary>
-        /// Whether all bytes have arrived. The next steps are to check the snapshot, to offer it to the core and to install it.
-        /// </summary>
+        /// <summary>Whether all bytes have arrived. The snapshot may not be verified or installed yet.</summary>
         public bool IsComplete { get; set; }
 
         /// <summary>The offset of the next expected chunk.</summary>

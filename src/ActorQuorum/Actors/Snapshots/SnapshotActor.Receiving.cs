@@ -14,7 +14,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>A sender that is silent for this long has given up or starts again. It would not wait this long itself.</summary>
+    /// <summary>Longer than the sender's own timeout, so a sender that is silent for this long has abandoned the transfer.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
     private Incoming? _incoming;
@@ -26,7 +26,8 @@ internal sealed partial class SnapshotActor
     {
         if (_incoming is { } current && offer.Term < current.Offer.Term)
         {
-            Answer(from, offer, 0, SnapshotReceipt.Refused, $"a leader of term {current.Offer.Term} is already sending one, but this leader has term {offer.Term}");
+            Answer(from, offer, 0, SnapshotReceipt.Refused,
+                $"a leader of term {current.Offer.Term} is already sending a snapshot, but this leader has term {offer.Term}");
             return;
         }
 
@@ -66,7 +67,7 @@ internal sealed partial class SnapshotActor
         _incoming = null;
         _disk.Run(incoming.File!.Dispose, static () => { });
         _logger.LogInformation(
-            "{Member} has stopped sending its snapshot to {Node}: {Written} of {Bytes} bytes arrived.",
+            "{Node} is no longer receiving the snapshot from {Member}: {Written} of {Bytes} bytes arrived.",
             _node.Name, _node.NameOf(incoming.From), incoming.Written, incoming.Offer.SizeBytes);
     }
 
@@ -85,7 +86,7 @@ internal sealed partial class SnapshotActor
             file = _files.Files.Open(incoming.Path, create: true);
         }
 
-        // The process that wrote the file may have died before the flush.
+        // The process that wrote the file may have crashed before flushing it.
         (incoming.File, incoming.UnflushedBytes) = (file, file.Length);
         incoming.HasRoom = HasRoom(incoming.Offer.SizeBytes - file.Length);
     }
@@ -107,10 +108,11 @@ internal sealed partial class SnapshotActor
 
     private void OnChunk(MemberId from, SnapshotChunk chunk)
     {
-        if (_incoming is not { IsOpen: true, IsComplete: false } incoming || incoming.Offer.Transfer != chunk.Transfer || incoming.From != from
+        if (_incoming is not { IsOpen: true, IsComplete: false } incoming
+            || incoming.Offer.Transfer != chunk.Transfer || incoming.From != from
             || chunk.Offset != incoming.Expected || chunk.Bytes.IsEmpty || chunk.Bytes.Length > incoming.Offer.SizeBytes - chunk.Offset)
         {
-            // An earlier chunk was lost, or this one came twice. The next offer corrects this.
+            // An earlier chunk was lost, or this one is a duplicate. The next offer resynchronizes the transfer.
             return;
         }
 
@@ -155,8 +157,8 @@ internal sealed partial class SnapshotActor
         }
         catch (IOException)
         {
-            // The next process could read the lost bytes from the cache and flush the file without an error. So the file must not be
-            // reused.
+            // Never reuse a file after a failed flush. After a restart, the unwritten bytes could still be read from the page
+            // cache, and a second flush could report success.
             _files.Files.Delete(incoming.Path);
             throw;
         }
@@ -191,7 +193,8 @@ internal sealed partial class SnapshotActor
             using var reader = new SnapshotReader(_files.Files.Open(incoming.Path, create: false), incoming.Path, withHash: true);
             if (reader.Head.ClusterId != _files.ClusterId)
             {
-                incoming.Foreign = $"it belongs to cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {_files.ClusterId:x16}";
+                incoming.Foreign =
+                    $"it belongs to cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {_files.ClusterId:x16}";
                 return;
             }
 
@@ -234,7 +237,7 @@ internal sealed partial class SnapshotActor
             return;
         }
 
-        // A snapshot with its final name is valid, even after a crash: the next start continues the log after it.
+        // Once renamed, the snapshot takes effect even if the node crashes: recovery continues the log from the snapshot.
         _disk.Run(() => _files.Place(incoming.Head, incoming.Path, incoming.Offer.SizeBytes), () =>
         {
             _incoming = null;

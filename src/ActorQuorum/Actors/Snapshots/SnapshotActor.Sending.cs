@@ -14,20 +14,18 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>Sends a snapshot to a follower: an offer, then chunks. At most one window of chunks is unacknowledged.</content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>More transfers at once would each be slower, and none would finish sooner.</summary>
+    /// <summary>Transfers share one rate limit, so additional concurrent transfers would only slow each other down.</summary>
     private const int MaxTransfers = 2;
 
     /// <summary>
-    /// The maximum number of unacknowledged bytes per follower. Heartbeats wait behind them, for 21 ms on a 100 Mbit/s line.
+    /// The maximum number of unacknowledged bytes per follower. A full window delays heartbeats by 21 ms on a 100 Mbit/s link.
     /// </summary>
     private const int WindowBytes = 256 << 10;
 
-    /// <summary>
-    /// The number of damaged transfers, or of transfers in which the follower lost bytes, after which the leader gives up.
-    /// </summary>
+    /// <summary>How many times the follower can report damaged or lost bytes before the leader gives up.</summary>
     private const int MaxDamages = 4;
 
-    /// <summary>The minimum speed at which a follower is expected to read a complete snapshot before it confirms it.</summary>
+    /// <summary>The minimum rate at which a follower is expected to verify a received snapshot.</summary>
     private const double MinReadBytesPerSecond = 1 << 20;
 
     private static readonly TimeSpan OfferPeriod = TimeSpan.FromMilliseconds(500);
@@ -38,7 +36,7 @@ internal sealed partial class SnapshotActor
     private readonly SortedDictionary<MemberId, Transfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
-    /// <summary>The core asks once per follower. It asks again only after an answer, or when it leads in another term.</summary>
+    /// <summary>The core requests one transfer per follower. It asks again only after learning the outcome, or in a new term.</summary>
     private void OnWanted(SendSnapshot wanted)
     {
         if (_transfers.TryGetValue(wanted.To, out var former)) End(former);
@@ -51,8 +49,10 @@ internal sealed partial class SnapshotActor
     /// Warns that a follower needs another snapshot. Under a steady load this can repeat forever, unless the operator changes the settings.
     /// </summary>
     private void WarnOutgrown(MemberId to) => _logger.LogWarning(
-        "{Member} installed a snapshot, but needs another one: the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that are kept for "
-        + "it. If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, on all members. Or write less until the member has caught up.",
+        "{Member} installed a snapshot, but needs another one: "
+        + "the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that are kept for it. "
+        + "If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, on all members. "
+        + "Or write less until the member has caught up.",
         _node.NameOf(to), _node.Name, _options.HeldEntries, _options.HeldSizeBytes);
 
     /// <summary>Ends a transfer that the core no longer needs. The core is not notified.</summary>
@@ -77,7 +77,7 @@ internal sealed partial class SnapshotActor
             }
             else
             {
-                // There is no snapshot yet. Or this node has no disk, and keeps an old snapshot only because it is still read.
+                // Either there is no snapshot yet, or this node has no disk and only holds an outdated one that is still being read.
                 isMissing |= _draft is null || _draft.Head.Index < wanted.MinIndex;
             }
         }
@@ -109,15 +109,18 @@ internal sealed partial class SnapshotActor
         var now = _context.Now;
         foreach (var transfer in _transfers.Values.ToArray())
         {
-            if (now - transfer.LastHeard > Timeout) Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
-            else if (now - transfer.LastProgress > ProgressTimeoutOf(transfer)) Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
-            else if (transfer.IsReady) Continue(transfer, now);
+            if (now - transfer.LastHeard > Timeout)
+                Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
+            else if (now - transfer.LastProgress > ProgressTimeoutOf(transfer))
+                Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
+            else if (transfer.IsReady)
+                Continue(transfer, now);
         }
     }
 
     /// <summary>
-    /// How long a follower can make no progress, because other followers may wait for their transfer. After it has received everything, it
-    /// gets more time to read the snapshot.
+    /// How long a transfer may stall. There is a limit because other followers may be queued. A follower that has received all
+    /// bytes gets extra time to verify the snapshot.
     /// </summary>
     private static TimeSpan ProgressTimeoutOf(Transfer transfer) => transfer.Acknowledged < transfer.SizeBytes
         ? ProgressTimeout
@@ -125,8 +128,8 @@ internal sealed partial class SnapshotActor
 
     private void Continue(Transfer transfer, TimeSpan now)
     {
-        // A window got no answer: chunks or answers were lost, or the follower is busy. If the follower has all bytes, only its
-        // confirmation that they are valid is missing.
+        // Send the offer again if an acknowledgment or the final confirmation is overdue. Either a message was lost or the
+        // follower is busy.
         var isAwaited = transfer.Next > transfer.Acknowledged || transfer.Acknowledged == transfer.SizeBytes;
         if (transfer.IsAnswered && isAwaited && now - transfer.LastAdvance > OfferPeriod) transfer.IsAnswered = false;
         if (!transfer.IsAnswered)
@@ -195,7 +198,7 @@ internal sealed partial class SnapshotActor
             return;
         }
 
-        // This answers an offer. Bytes that the follower already has, even from before a restart, are not sent again. Lost bytes are.
+        // This is the reply to an offer. Resume at the follower's offset, which moves backwards if the follower lost bytes.
         if (offset < transfer.Acknowledged)
         {
             transfer.LastProgress = _context.Now;
@@ -232,8 +235,8 @@ internal sealed partial class SnapshotActor
     }
 
     /// <summary>
-    /// Whether the follower rejected the complete snapshot a second time. The first time, its own older bytes may have been damaged. The
-    /// second time, the bytes that this node reads from its disk are damaged.
+    /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to damaged bytes that the
+    /// follower kept from an earlier attempt. A second one means that this node's file is damaged.
     /// </summary>
     private static bool IsDamagedOnDisk(Transfer transfer, SnapshotProgress damaged) =>
         damaged.Offset == 0 && transfer.Acknowledged > 0 && ++transfer.DamagedTransfers > 1;
@@ -248,12 +251,14 @@ internal sealed partial class SnapshotActor
     }
 
     /// <summary>Returns the follower's error text in a form that cannot forge log lines.</summary>
-    private static string Shown(SnapshotProgress progress) => progress.Detail is { Length: > 0 } detail ? PeerGate.Shown(detail) : "it gave no reason";
+    private static string Shown(SnapshotProgress progress) =>
+        progress.Detail is { Length: > 0 } detail ? PeerGate.Shown(detail) : "it gave no reason";
 
     private void OnArrivedThere(Transfer transfer)
     {
         End(transfer);
-        _logger.LogInformation("{Member} has the snapshot up to entry {Index}.", _node.NameOf(transfer.To), transfer.Snapshot.Head.Metadata.Index);
+        _logger.LogInformation(
+            "{Member} has the snapshot up to entry {Index}.", _node.NameOf(transfer.To), transfer.Snapshot.Head.Metadata.Index);
         _context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Head.Metadata));
     }
 
@@ -267,7 +272,7 @@ internal sealed partial class SnapshotActor
     private void End(Transfer transfer)
     {
         _transfers.Remove(transfer.To);
-        // A read may be in progress, so the disk thread closes the file after it.
+        // Close the file on the disk thread, because a read may still be in progress there.
         _disk.Run(transfer.File.Dispose, static () => { });
         _files.Release(transfer.Snapshot);
         BeginQueued();

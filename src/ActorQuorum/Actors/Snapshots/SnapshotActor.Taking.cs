@@ -13,7 +13,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>Writes snapshots of this node's state.</content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>The number of bytes written per job. Other jobs on this disk thread wait for one job at most.</summary>
+    /// <summary>The number of bytes written per job. This bounds how long other jobs on the disk thread have to wait.</summary>
     private const int PieceBytes = 1 << 20;
 
     /// <summary>
@@ -36,7 +36,10 @@ internal sealed partial class SnapshotActor
     {
         if (_draft is not { IsBusy: false } draft || !_writing.IsOpen(_context.Now)) return;
         draft.IsBusy = true;
-        _disk.Run(() => RunGuarded(draft, () => WritePiece(draft)), () => RunGuarded(draft, () => FlushPiece(draft)), () => OnPieceWritten(draft));
+        _disk.Run(
+            () => RunGuarded(draft, () => WritePiece(draft)),
+            () => RunGuarded(draft, () => FlushPiece(draft)),
+            () => OnPieceWritten(draft));
     }
 
     /// <summary>Runs on the disk thread. A full disk does not stop the node, because it can continue without this snapshot.</summary>
@@ -55,7 +58,7 @@ internal sealed partial class SnapshotActor
 
     private void WritePiece(SnapshotDraft draft)
     {
-        // A snapshot can use half of the reserve, because the log becomes shorter afterwards.
+        // A snapshot may use half of the reserve, because it allows the log to be trimmed afterwards.
         if (!LeavesFree(PieceBytes, _node.ReserveBytes / 2)) throw new DiskFullException(_files.AsideOf(draft.Head.Metadata.Index));
         draft.Writer ??= _files.Begin(draft.Head);
         var before = draft.Writer.FileBytes;
@@ -86,7 +89,9 @@ internal sealed partial class SnapshotActor
         draft.Capture.Dispose();
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
-        _disk.Run(() => draft.Placed = _files.Place(draft.Head, _files.AsideOf(draft.Head.Metadata.Index), sizeBytes), () => OnPlaced(draft, sizeBytes));
+        _disk.Run(
+            () => draft.Placed = _files.Place(draft.Head, _files.AsideOf(draft.Head.Metadata.Index), sizeBytes),
+            () => OnPlaced(draft, sizeBytes));
     }
 
     private void OnPlaced(SnapshotDraft draft, long sizeBytes)
@@ -94,7 +99,8 @@ internal sealed partial class SnapshotActor
         EndDraft();
         var took = _context.Now - draft.Began;
         _logger.LogInformation(
-            "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.", _node.Name, draft.Head.Metadata.Index, sizeBytes, took.TotalSeconds);
+            "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
+            _node.Name, draft.Head.Metadata.Index, sizeBytes, took.TotalSeconds);
         if (_isKept) _context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
         _context.Storage.Tell(new SnapshotEnded(took));
         foreach (var request in draft.Exports) HandOut(request, draft.Placed!);
@@ -110,7 +116,8 @@ internal sealed partial class SnapshotActor
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
         _disk.Run(() => _files.Files.Delete(_files.AsideOf(draft.Head.Metadata.Index)), static () => { });
-        _logger.LogWarning("{Node} could not finish a snapshot: {Reason}. It tries again later. Until then, its log grows.", _node.Name, why);
+        _logger.LogWarning(
+            "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log grows.", _node.Name, why);
         _context.Storage.Tell(new SnapshotEnded(_context.Now - draft.Began));
         foreach (var request in draft.Exports) request.Failed(QuorumError.NoSpace, why);
         EndSuperseded();

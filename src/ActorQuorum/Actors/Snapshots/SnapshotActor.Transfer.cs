@@ -7,7 +7,6 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>The state of a snapshot that is sent to a follower.</content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>A snapshot that is being sent to a follower.</summary>
     private sealed class Transfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
     {
         public MemberId To { get; } = to;
@@ -24,7 +23,7 @@ internal sealed partial class SnapshotActor
 
         public bool IsReady { get; set; }
 
-        /// <summary>Whether the follower said at which offset to start.</summary>
+        /// <summary>Whether the follower has replied to the offer with a start offset.</summary>
         public bool IsAnswered { get; set; }
 
         public bool IsReading { get; set; }
@@ -35,10 +34,10 @@ internal sealed partial class SnapshotActor
 
         public int Damages { get; set; }
 
-        /// <summary>How often the complete snapshot was damaged.</summary>
+        /// <summary>How many times the follower rejected the complete snapshot as damaged.</summary>
         public int DamagedTransfers { get; set; }
 
-        /// <summary>How often the follower had fewer bytes than it had confirmed before.</summary>
+        /// <summary>How many times the follower reported fewer bytes than it had already acknowledged.</summary>
         public int Losses { get; set; }
 
         public TimeSpan NextOffer { get; set; } = now;
@@ -52,7 +51,7 @@ internal sealed partial class SnapshotActor
     }
 }
 
-/// <summary>Computes the checksum of a chunk. It includes the offset.</summary>
+/// <summary>Computes a checksum over a chunk's offset and bytes.</summary>
 internal static class SnapshotChunks
 {
     public static uint CrcOf(long offset, ReadOnlySpan<byte> bytes)

@@ -83,11 +83,10 @@ internal sealed partial class SnapshotActor : TurnActor
 
     private bool LeavesFree(long bytes, long reserveBytes) => _files.Files.FreeBytes(_files.Directory) - bytes >= reserveBytes;
 
-    /// <summary>Returns the error text for a full disk.</summary>
     private string NoRoom(string path) =>
         $"the disk has no room for {path}, because {_node.ReserveBytes} bytes are reserved for the log; free some space";
 
-    /// <summary>Deletes snapshots that nobody needs: older ones, and without a disk also the newest.</summary>
+    /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
     private void CleanUp()
     {
         if (!_isKept && _transfers.Count == 0 && _queued.Count == 0 && _waiting.Count == 0) _files.DeleteNewest();
@@ -96,11 +95,6 @@ internal sealed partial class SnapshotActor : TurnActor
 }
 
 /// <summary>The information that the SnapshotActor needs about its node.</summary>
-/// <param name="ClusterId">The id of the cluster.</param>
-/// <param name="Name">The node's name, for the log.</param>
-/// <param name="Machine">The state machine that restores snapshots.</param>
-/// <param name="NameOf">Returns the name of a member.</param>
-/// <param name="Clock">The wall clock, for times that people read.</param>
-/// <param name="ReserveBytes">The disk space that stays free for the log.</param>
+/// <remarks>The wall clock is used only for timestamps. <c>ReserveBytes</c> is the disk space kept free for the log.</remarks>
 internal sealed record SnapshotContext(
     ulong ClusterId, string Name, KeyValues.IStateMachine Machine, Func<MemberId, string> NameOf, TimeProvider Clock, long ReserveBytes);

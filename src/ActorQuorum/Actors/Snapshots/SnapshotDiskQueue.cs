@@ -20,10 +20,8 @@ internal sealed class SnapshotDiskQueue(IDiskThread disk, NodeContext context)
         Next();
     }
 
-    /// <summary>Does some work, then calls <paramref name="then"/> in the actor.</summary>
     public void Run(Action work, Action then) => Run(work, static () => { }, then);
 
-    /// <summary>The disk thread has finished a job.</summary>
     public void Done()
     {
         var then = _then;

@@ -26,25 +26,23 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
 
     public long SizeBytes => snapshot.SizeBytes;
 
-    /// <summary>Cancelled when the node needs the disk space of the file. The reader must then dispose this object.</summary>
+    /// <summary>Cancelled when the node has to reclaim the file's disk space. The reader must then dispose this object.</summary>
     public CancellationToken CutOff => _cutOff.Token;
 
     /// <summary>Reads at an offset. Returns fewer bytes than requested only at the end.</summary>
-    /// <exception cref="QuorumException">The node needs the disk space of the file.</exception>
+    /// <exception cref="QuorumException">The export was aborted to reclaim disk space.</exception>
     public int Read(long offset, Span<byte> into)
     {
         ThrowIfCutOff();
         return file.Read(offset, into);
     }
 
-    /// <summary>Throws if the node needs the disk space of the file.</summary>
-    /// <exception cref="QuorumException">The node needs the disk space of the file.</exception>
     public void ThrowIfCutOff()
     {
         if (_reason is { } reason) throw new QuorumException(QuorumError.NoSpace, reason);
     }
 
-    /// <summary>Tells the readers that the file will be deleted.</summary>
+    /// <summary>Notifies readers that the file is about to be deleted.</summary>
     public void End(string reason)
     {
         _reason = reason;

@@ -11,17 +11,13 @@ namespace ActorQuorum.Actors.Startup;
 internal sealed record ActorEnvironment(ActorSystem System, TimeProvider Time, NodeLifetime Lifetime, Func<string, IDiskThread> StartDisk)
 {
     /// <summary>
-    /// Returns the message limit of an actor's next turn, from the number of waiting messages. Null means that the configured limit always
-    /// applies.
+    /// Maps the number of queued messages to the message limit of an actor's next turn. If null, the configured limit applies.
     /// </summary>
     public Func<int, int>? LimitTurn { get; init; }
 
-    /// <summary>Returns the dispatcher of an actor by its name. Null means that all actors use the default dispatcher.</summary>
+    /// <summary>Maps an actor's name to its dispatcher. If null, all actors use the default dispatcher.</summary>
     public Func<string, string>? DispatcherOf { get; init; }
 
-    /// <summary>Starts one of the node's actors.</summary>
-    /// <param name="name">The name of the actor below /user.</param>
-    /// <param name="create">Creates the actor inside the system.</param>
     public IActorRef Start(string name, Func<ActorBase> create)
     {
         var props = Props.CreateBy(new Producer(create, Lifetime));

@@ -10,13 +10,13 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Startup;
 
-/// <summary>The five actors of one node. The simulator uses the same ones.</summary>
+/// <summary>The five actors of a node, in production and in the simulator alike.</summary>
 internal sealed class NodeActors
 {
     /// <summary>More ticks would make election deadlines more precise, but each tick wakes an idle node.</summary>
     private const int TicksPerHeartbeat = 2;
 
-    /// <summary>Keeps question numbers below the limit of the wire format, with room to count up.</summary>
+    /// <summary>Keeps the first request number far below the wire format's limit, so that later numbers also fit.</summary>
     private const int UnusedNumberBits = 4;
 
     private readonly NodeContext _context;
@@ -31,10 +31,9 @@ internal sealed class NodeActors
         View = view;
     }
 
-    /// <summary>The node's knowledge about itself.</summary>
     public NodeView View { get; }
 
-    /// <summary>The core. Only the simulator can read it, because there everything runs on one thread.</summary>
+    /// <summary>Not thread-safe. Only the simulator, which runs everything on one thread, may read the core.</summary>
     public required RaftCore Core { get; init; }
 
     /// <summary>The NodeActor. It is also notified about connections.</summary>
@@ -47,13 +46,12 @@ internal sealed class NodeActors
     /// <summary>The approximate number of unanswered requests.</summary>
     public int PendingRequests => Pending.Count;
 
-    /// <summary>The approximate number of requests that wait for a leader.</summary>
+    /// <summary>The approximate number of requests waiting for a leader.</summary>
     public int WaitingRequests => Pending.WaitingCount;
 
-    /// <summary>The approximate number of messages that wait for each actor.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes => _context.Mailboxes;
 
-    /// <summary>Only the NodeActor changes it. Other threads can only read the counts.</summary>
+    /// <summary>Owned by the NodeActor. Other threads may only read the counts.</summary>
     private PendingRequests Pending { get; init; } = null!;
 
     public PeerConnection GetConnectionStatus(MemberId peer) => _peers.GetConnectionStatus(peer);
@@ -88,9 +86,15 @@ internal sealed class NodeActors
         context.Node = environment.Start("node", () => new NodeActor(
             context, self.Id, peers, view, new(electionLogger, self.Name, view.NameOf), pending, tally, turn)
         {
-            Leaderless = new(electionLogger, view, peers), Validate = setup.Machine.Validate, Availability = CreateAvailability(setup, view),
-            CheckInterval = setup.CheckInterval, AuthVersion = () => setup.Machine.AuthVersion, Repair = setup.Repair, Compaction = new(setup.Compaction),
-            Alarms = () => setup.Machine.Alarms, AlarmLog = new(setup.StorageLogger ?? setup.Logger, view.NameOf),
+            Leaderless = new(electionLogger, view, peers),
+            Validate = setup.Machine.Validate,
+            Availability = CreateAvailability(setup, view),
+            CheckInterval = setup.CheckInterval,
+            AuthVersion = () => setup.Machine.AuthVersion,
+            Repair = setup.Repair,
+            Compaction = new(setup.Compaction),
+            Alarms = () => setup.Machine.Alarms,
+            AlarmLog = new(setup.StorageLogger ?? setup.Logger, view.NameOf),
             FreeBytes = setup.FreeBytes,
         });
         context.Storage = environment.Start("storage", () => new StorageActor(
@@ -98,7 +102,8 @@ internal sealed class NodeActors
             new(setup.Snapshot, setup.Durable.Snapshot, setup.Snapshots is not null) { MaxBytes = setup.QuotaBytes / 2 }, turn));
         context.Snapshots = environment.Start("snapshots", () => new SnapshotActor(
             setup.Snapshots, environment.StartDisk("snapshot-disk"), context, peers, setup.Snapshot,
-            new(setup.ClusterId, self.Name, setup.Machine, view.NameOf, environment.Time, setup.ReserveBytes), setup.StorageLogger ?? setup.Logger, turn));
+            new(setup.ClusterId, self.Name, setup.Machine, view.NameOf, environment.Time, setup.ReserveBytes),
+            setup.StorageLogger ?? setup.Logger, turn));
         context.Election = environment.Start("election", () => new ElectionActor(
             context, core, peers, tally, new(electionLogger, self.Name, view.NameOf), new(electionLogger, self.Name, view.NameOf), turn));
         context.Clock = environment.Start("clock", () => new ClockActor(context));
@@ -114,18 +119,14 @@ internal sealed class NodeActors
         setup.Machine.Processors, setup.Election.Timeout, (to, number) => setup.Peers.Send(to, new ProcessorsRequest(number)),
         (long)(setup.Seed >> UnusedNumberBits), new(setup.Logger, setup.Self.Name, view.NameOf));
 
-    /// <summary>Handles a request from a client. The answer goes to its <see cref="IReplyTo"/>.</summary>
     public void Take(Request request) => _context.Node.Tell(new ClientRequest(request));
 
-    /// <summary>Removes a request whose client no longer waits.</summary>
     public void Forget(Request request) => _context.Node.Tell(new RequestCancelled(request));
 
-    /// <summary>
-    /// Collects debug information. The answer arrives on the StorageActor's turn. If the node stops first, there is no answer.
-    /// </summary>
+    /// <summary>Collects debug information. The callback runs on the StorageActor's turn, unless the node stops first.</summary>
     public void Inspect(Action<NodeInspection> answer) => new Inspection(_context, View, _peers, answer).Begin();
 
-    /// <summary>Asks all members for their states. The answer arrives on the NodeActor's turn. If the node stops first, there is no answer.</summary>
+    /// <summary>Collects the members' status. The callback runs on the NodeActor's turn, unless the node stops first.</summary>
     public void Survey(Action<ClusterSurvey> answer) => _context.Node.Tell(new SurveyMembers(answer));
 
     public void HandOver(MemberId successor = default) => _context.Node.Tell(new HandOverLeadership(successor));
@@ -133,9 +134,7 @@ internal sealed class NodeActors
     /// <summary>Stops the clock, whose timer would keep the node and its log in memory.</summary>
     public void StopClock() => _timer.Dispose();
 
-    /// <summary>Ends all waiting requests, and accepts no more.</summary>
-    /// <param name="reason">The reason for the callers.</param>
-    /// <param name="stopped">Called when all requests have ended.</param>
+    /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>
     public void StopNode(ShutdownReason reason, Action stopped) => _context.Node.Tell(new StopNode(stopped, reason));
 
     /// <summary>Takes a fresh snapshot for export.</summary>

@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Startup;
 
-/// <summary>Connects the five actors of a node with each other, and measures the time.</summary>
+/// <summary>Gives a node's five actors access to each other and to the clock.</summary>
 internal sealed class NodeContext(ActorEnvironment environment, Func<DiskSpace> measureDisk)
 {
     private const long Marked = long.MaxValue;
@@ -24,32 +24,33 @@ internal sealed class NodeContext(ActorEnvironment environment, Func<DiskSpace> 
 
     public IActorRef Snapshots { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>Whether the SnapshotActor has work that waits for time to pass.</summary>
+    /// <summary>Whether the SnapshotActor has work in progress and therefore needs ticks.</summary>
     public bool AreSnapshotsBusy
     {
         get => Volatile.Read(ref _areSnapshotsBusy);
         set => Volatile.Write(ref _areSnapshotsBusy, value);
     }
 
-    /// <summary>When the last batch was written. Null if the log has a mark after it.</summary>
+    /// <summary>When the last batch was written. Null once a flush mark follows that batch in the log.</summary>
     public TimeSpan? UnmarkedSince
     {
         get => Volatile.Read(ref _unmarkedSince) is var ticks and not Marked ? new(ticks) : null;
         set => Volatile.Write(ref _unmarkedSince, value?.Ticks ?? Marked);
     }
 
-    /// <summary>Whether the log has been idle for a second, and its last batch has no mark yet.</summary>
     public bool IsMarkDue => Now - UnmarkedSince >= s_idleBeforeMark;
 
-    /// <summary>Whether the NodeActor is notified about answered heartbeats. It then asks members for their processors.</summary>
+    /// <summary>Whether the NodeActor is notified of heartbeat replies, which prompt it to poll members for their processors.</summary>
     public bool WatchesHeartbeats { get; init; }
 
     /// <summary>Monotonic time since the node started.</summary>
     public TimeSpan Now => environment.Time.GetElapsedTime(_started);
 
-    /// <summary>The approximate number of messages that wait for each actor.</summary>
+    /// <summary>The approximate size of each actor's mailbox.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes =>
-        new[] { Node, Clock, Election, Storage, Snapshots }.OfType<ActorRefWithCell>().Select(actor => (actor.Path.Name, actor.Underlying.NumberOfMessages));
+        new[] { Node, Clock, Election, Storage, Snapshots }
+            .OfType<ActorRefWithCell>()
+            .Select(actor => (actor.Path.Name, actor.Underlying.NumberOfMessages));
 
     /// <summary>Compares the free space of the disk with the reserve.</summary>
     public DiskSpace MeasureDisk() => measureDisk();

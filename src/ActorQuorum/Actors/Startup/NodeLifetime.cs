@@ -6,16 +6,15 @@ internal sealed class NodeLifetime
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isOver;
 
-    /// <summary>Completes when the node has stopped. Faults with the exception of a failure.</summary>
+    /// <summary>Completes when the node has stopped. Faults if the node failed.</summary>
     public Task Completion => _completion.Task;
 
     /// <summary>Whether the actors no longer handle messages.</summary>
     public bool IsOver => _isOver;
 
-    /// <summary>The first failure, or null.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Stops all actors because of a failure. Only the first one counts.</summary>
+    /// <summary>Stops all actors because of a failure. Only the first failure is recorded.</summary>
     public void Fail(Exception cause)
     {
         Failure ??= cause;
@@ -30,7 +29,7 @@ internal sealed class NodeLifetime
         _completion.TrySetResult();
     }
 
-    /// <summary>Runs work of this node outside its actors. An exception stops the node and nothing else.</summary>
+    /// <summary>Runs work outside the actors. An exception stops the node, but not the process.</summary>
     public void Guard(Action work)
     {
         if (_isOver) return;

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Startup;
 
-/// <summary>All inputs of a node's actors, independent of their host.</summary>
+/// <summary>Everything that a node's actors need in order to start, whichever host runs them.</summary>
 internal sealed record NodeSetup
 {
     public required ulong ClusterId { get; init; }
@@ -22,11 +22,11 @@ internal sealed record NodeSetup
     /// <summary>The founding members, sorted by name.</summary>
     public required IReadOnlyList<MemberInfo> Members { get; init; }
 
-    /// <summary>Whether the node joins an existing cluster. <see cref="Members"/> then contains only the nodes that it can ask.</summary>
+    /// <summary>Whether the node is joining an existing cluster. <see cref="Members"/> then lists only the nodes to contact.</summary>
     public bool IsJoining { get; init; }
 
     /// <summary>
-    /// Whether this node's data directory was reset. The node then connects to the founding members, but does not found a cluster.
+    /// Whether this node's data directory was reset. The node then connects to the founders, but does not form a new cluster.
     /// </summary>
     public bool IsReset { get; init; }
 
@@ -34,16 +34,14 @@ internal sealed record NodeSetup
 
     public required ulong Seed { get; init; }
 
-    /// <summary>The content of the disk at the start.</summary>
+    /// <summary>The state recovered from disk at startup.</summary>
     public required DurableState Durable { get; init; }
 
-    /// <summary>The log on disk, which the node continues.</summary>
     public required ILogStore Log { get; init; }
 
-    /// <summary>The snapshot files. Null if no snapshots are kept.</summary>
+    /// <summary>Null if the node does not persist snapshots.</summary>
     public SnapshotFiles? Snapshots { get; init; }
 
-    /// <summary>How often snapshots are taken, and how fast they are written and sent.</summary>
     public SnapshotOptions Snapshot { get; init; } = new();
 
     /// <summary>How often the members compare their states. Null means never.</summary>
@@ -52,7 +50,6 @@ internal sealed record NodeSetup
     /// <summary>Restarts the node with an empty state. Called on the NodeActor's turn when its state is damaged.</summary>
     public Action? Repair { get; init; }
 
-    /// <summary>When old revisions are compacted automatically.</summary>
     public CompactionOptions Compaction { get; init; } = new();
 
     /// <summary>The logger for snapshots. Null means <see cref="Logger"/>.</summary>
@@ -70,10 +67,8 @@ internal sealed record NodeSetup
     /// <summary>The size of the state at which the leader starts to refuse commands that need memory.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The state machine. It is empty at the start, and then applies the log.</summary>
     public required IStateMachine Machine { get; init; }
 
-    /// <summary>Sends messages to the other members.</summary>
     public required IPeers Peers { get; init; }
 
     public required ElectionOptions Election { get; init; }

@@ -7,8 +7,8 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Storage;
 
 /// <content>
-/// Applies committed entries in slices, because other actors share this thread. A slice is limited in time and in the size of its answers,
-/// because a small transaction can have a large answer. A command that deletes many keys takes several slices.
+/// Applies committed entries in slices, because other actors share this thread. A slice is limited by duration and by result
+/// size, since even a small transaction can return a large result. A command that deletes many keys spans several slices.
 /// </content>
 internal sealed partial class StorageActor
 {
@@ -94,6 +94,7 @@ internal sealed partial class StorageActor
         // Sent through the NodeActor, so that it handles the answers of this slice before the next slice starts.
         if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
 
-        bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice || (applied % EntriesPerClockRead == EntriesPerClockRead - 1 && context.Now - began >= SliceTime);
+        bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice
+            || (applied % EntriesPerClockRead == EntriesPerClockRead - 1 && context.Now - began >= SliceTime);
     }
 }

@@ -11,13 +11,13 @@ namespace ActorQuorum.Actors.Storage;
 internal sealed partial class StorageActor
 {
     /// <summary>
-    /// After a snapshot, the next one waits for this many times its duration. So at most a tenth of the time is spent on snapshots.
+    /// The pause after a snapshot, as a multiple of the time that the snapshot took. This limits snapshots to 10% of the time.
     /// </summary>
     private const int PauseFactor = 9;
 
     private readonly SnapshotTrigger _trigger = snapshots;
 
-    /// <summary>The position and membership for a snapshot that is taken now.</summary>
+    /// <summary>The log position and membership as of the last applied entry.</summary>
     private SnapshotMetadata _metadata = snapshots.Start;
     private long _entriesSince;
     private long _bytesSince;
@@ -61,7 +61,9 @@ internal sealed partial class StorageActor
 
     private void Install(InstallState install)
     {
-        Core.Invariant.Check(install.Metadata.Index > _appliedIndex, $"a snapshot up to {install.Metadata.Index} was installed after entry {_appliedIndex}");
+        Core.Invariant.Check(
+            install.Metadata.Index > _appliedIndex,
+            $"a snapshot up to {install.Metadata.Index} was installed after entry {_appliedIndex}");
         install.Restore.Install();
 
         // The snapshot includes the effects of these entries.
@@ -81,7 +83,7 @@ internal sealed partial class StorageActor
     }
 
     /// <summary>
-    /// Deletes log segments that snapshots cover. The snapshots' disk thread does this, so that the log's flush does not wait.
+    /// Deletes log segments covered by a snapshot. This runs on the snapshot disk thread so as not to delay log flushes.
     /// </summary>
     private void Trim()
     {
@@ -92,9 +94,9 @@ internal sealed partial class StorageActor
 /// <summary>Decides when the StorageActor requests a snapshot.</summary>
 /// <param name="Options">The settings for snapshots.</param>
 /// <param name="Start">The log position and membership of the initial state.</param>
-/// <param name="IsKept">Whether snapshots are kept for the next start.</param>
+/// <param name="IsKept">Whether snapshots survive a restart.</param>
 internal sealed record SnapshotTrigger(SnapshotOptions Options, SnapshotMetadata Start, bool IsKept)
 {
-    /// <summary>If the log has grown by this size, the next snapshot does not wait, because the log is also in memory.</summary>
+    /// <summary>The log growth at which the pause between snapshots is skipped, because the log also occupies memory.</summary>
     public long MaxBytes { get; init; } = long.MaxValue;
 }

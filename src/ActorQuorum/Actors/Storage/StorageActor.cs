@@ -16,7 +16,8 @@ namespace ActorQuorum.Actors.Storage;
 /// disk leads to larger batches. Also sends the messages that had to wait for the disk.
 /// </summary>
 internal sealed partial class StorageActor(
-    ILogStore log, IStateMachine machine, IDiskThread disk, IPeers peers, NodeContext context, NodeTally tally, SnapshotTrigger snapshots, int turnLimit)
+    ILogStore log, IStateMachine machine, IDiskThread disk, IPeers peers, NodeContext context, NodeTally tally,
+    SnapshotTrigger snapshots, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {
     private readonly PriorityQueue<ViewRequest, long> _waitingViews = new();
@@ -57,11 +58,11 @@ internal sealed partial class StorageActor(
         if (_isDiskBusy || _isClosed) return;
         if (_gathering.Count > 0) WriteBatch();
 
-        // An empty batch needs no disk, so no message about it follows.
+        // An empty batch completes synchronously and triggers no further turn, so check for a pending stop now.
         if (!_isDiskBusy && _stopped is not null) CloseLog();
     }
 
-    /// <summary>Marks the last batch, unless there is other work for the disk, or hardly any space.</summary>
+    /// <summary>Writes a flush mark after the last batch, unless the disk is busy or low on space.</summary>
     private void Mark()
     {
         if (_isDiskBusy || _isClosed || _diskSpace != DiskSpace.Enough || _gathering.Count > 0) return;
@@ -75,7 +76,7 @@ internal sealed partial class StorageActor(
         (_writing, _gathering) = (_gathering, _writing);
         _isDiskBusy = true;
 
-        // All earlier batches are durable, because the disk is idle. An empty batch needs no disk.
+        // The disk is idle, so all earlier batches are durable and an empty batch can complete immediately.
         if (_writing.TrueForAll(IsEmpty))
         {
             OnBatchDurable();
@@ -138,9 +139,7 @@ internal sealed partial class StorageActor(
         else _waitingViews.Enqueue(wanted, wanted.Index);
     }
 
-    /// <summary>
-    /// Sends a view of the state. The view is immutable, so the caller can read it outside the actor for any time.
-    /// </summary>
+    /// <summary>The view is immutable, so the caller can read it outside the actor for as long as it needs.</summary>
     private void Show(ViewRequest wanted) => context.Node.Tell(new ViewReady(wanted.RequestIds, machine.View));
 
     private void CloseLog()

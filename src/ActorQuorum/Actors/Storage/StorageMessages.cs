@@ -4,17 +4,14 @@ using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.Actors.Storage;
 
-/// <summary>The messages of the StorageActor. All of them are in this file.</summary>
+/// <summary>A message for the StorageActor.</summary>
 internal abstract record StorageMessage;
 
 internal sealed record PersistWork(Persist Persist) : StorageMessage;
 
-/// <summary>Committed entries to apply, in log order.</summary>
-/// <param name="Entries">The entries.</param>
-/// <param name="AwaitedIndexes">The indexes whose answers a caller waits for.</param>
+/// <summary>Committed entries to apply, in log order, and the indexes of those whose result a caller is awaiting.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries, IReadOnlySet<long> AwaitedIndexes) : StorageMessage;
 
-/// <summary>More entries wait to be applied.</summary>
 internal sealed record ApplyMore : StorageMessage
 {
     public static ApplyMore Instance { get; } = new();
@@ -39,7 +36,7 @@ internal sealed record BatchDurable : StorageMessage
     public static BatchDurable Instance { get; } = new();
 }
 
-/// <summary>The log was idle for a while. Writes a mark that its last batch was flushed.</summary>
+/// <summary>Writes a flush mark, which records that the last batch was flushed. Sent when the log has been idle for a while.</summary>
 internal sealed record MarkLog : StorageMessage
 {
     public static MarkLog Instance { get; } = new();
@@ -51,19 +48,18 @@ internal sealed record LogMarked : StorageMessage
     public static LogMarked Instance { get; } = new();
 }
 
-/// <summary>Writes are refused because disk or memory is short. Checks the space again, and frees memory if possible.</summary>
+/// <summary>Rechecks the free space and frees memory if possible. Sent while writes are refused for lack of space.</summary>
 internal sealed record CheckSpace : StorageMessage
 {
     public static CheckSpace Instance { get; } = new();
 }
 
-/// <summary>Measure the free space of the disk.</summary>
 internal sealed record MeasureSpace : StorageMessage
 {
     public static MeasureSpace Instance { get; } = new();
 }
 
-/// <summary>The node stops. Writes the pending batch, and closes the log cleanly.</summary>
+/// <summary>Writes the pending batch and closes the log cleanly.</summary>
 internal sealed record StopStorage(Action Stopped) : StorageMessage;
 
 internal sealed record LogClosed : StorageMessage

@@ -4,16 +4,13 @@ using ActorQuorum.Core.Raft;
 namespace ActorQuorum.Actors.Surveys;
 
 /// <summary>The latest elections that a node took part in or heard of. Only the candidate knows the cause.</summary>
-/// <param name="self">The node.</param>
 internal sealed class ElectionHistory(MemberId self)
 {
-    /// <summary>The number of elections that are kept.</summary>
     public const int Limit = 16;
 
-    // The newest is the last.
+    // Oldest first.
     private readonly List<(ElectionRecord Record, TimeSpan At)> _elections = [];
 
-    /// <summary>Notes a change of role or leader.</summary>
     public void Add(RoleChange change, TimeSpan now)
     {
         if (change.To == Role.Candidate)
@@ -32,13 +29,17 @@ internal sealed class ElectionHistory(MemberId self)
         else if (known.Leader.IsNone) _elections[^1] = (Heard(change.Term, leader), now);
     }
 
-    /// <summary>Returns the elections, the newest first.</summary>
-    public ImmutableArray<ElectionRecord> RecordsAt(TimeSpan now) => [.. _elections.AsEnumerable().Reverse().Select(election => election.Record with { Age = now - election.At })];
+    /// <summary>Returns the elections, newest first.</summary>
+    public ImmutableArray<ElectionRecord> RecordsAt(TimeSpan now) =>
+        [.. _elections.AsEnumerable().Reverse().Select(election => election.Record with { Age = now - election.At })];
 
-    private static ElectionRecord Heard(long term, MemberId leader) => new(term, leader, default, ElectionCause.Unknown, MemberId.None, default);
+    private static ElectionRecord Heard(long term, MemberId leader) =>
+        new(term, leader, default, ElectionCause.Unknown, MemberId.None, default);
 
     private static ElectionCause CauseOf(RoleChange change) =>
-        change.Cause == RoleCause.HandedOver ? ElectionCause.HandedOver : change.Other.IsNone ? ElectionCause.NoLeader : ElectionCause.LeaderSilent;
+        change.Cause == RoleCause.HandedOver ? ElectionCause.HandedOver
+        : change.Other.IsNone ? ElectionCause.NoLeader
+        : ElectionCause.LeaderSilent;
 
     private void Append(ElectionRecord record, TimeSpan now)
     {

@@ -8,8 +8,8 @@ using AkkaObject = Akka.Configuration.Hocon.HoconObject;
 namespace ActorQuorum.Configuration.Akka;
 
 /// <summary>
-/// The <c>akka { }</c> section of a node's file. Our reader resolves includes and substitutions, and passes plain text to Akka's parser.
-/// Akka ignores unknown keys, so this class rejects keys that look like typing errors.
+/// The <c>akka { }</c> section of a node's configuration file. Includes and substitutions are resolved first, and the result is passed
+/// to Akka's parser as text. Akka ignores unknown keys, so this class rejects keys that look like typos.
 /// </summary>
 internal static class AkkaSection
 {
@@ -19,9 +19,8 @@ internal static class AkkaSection
         .WithFallback(ConfigurationFactory.FromResource<RemoteActorRefProvider>("Akka.Remote.Configuration.Remote.conf"))
         .WithFallback(ConfigurationFactory.Default());
 
-    /// <summary>Reads the section of a file.</summary>
-    /// <returns>The settings; empty if the file has no such section.</returns>
-    /// <exception cref="ConfigurationException">The file is malformed, or the section has a wrong key or value.</exception>
+    /// <summary>Returns the Akka settings in a file, or an empty configuration if the section is missing.</summary>
+    /// <exception cref="ConfigurationException">The file is malformed, or the section has an invalid key or value.</exception>
     public static Config Read(string path, string? nodeName)
     {
         if (NodeOptionsReader.ReadForeign(path, Key, nodeName) is not { } field) return Config.Empty;
@@ -45,7 +44,7 @@ internal static class AkkaSection
             if (key.Contains('.', StringComparison.Ordinal) || key.Contains(',', StringComparison.Ordinal)) continue;
             if (!known.Contains(key))
             {
-                // Typing errors rarely change the first letter. Without this rule, short keys of other libraries would resemble known ones.
+                // Typos rarely change the first letter. Without this rule, other libraries' short keys would be reported as typos.
                 var alike = known.Where(k => char.ToLowerInvariant(k[0]) == char.ToLowerInvariant(key.FirstOrDefault()));
                 if (Spelling.Nearest(full, alike.Select(k => $"{path}.{k}")) is { } nearest)
                     throw field.KeyOrigin.Error($"unknown key '{full}'; did you mean '{nearest}'?");

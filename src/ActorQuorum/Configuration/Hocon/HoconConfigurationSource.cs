@@ -28,7 +28,7 @@ internal sealed class HoconConfigurationProvider(string path) : ConfigurationPro
 
     private void Add(string key, Origin origin, HoconValue value)
     {
-        // An empty object or array has no keys below it, but must still appear. Null and "" have the same results as in the JSON provider.
+        // An empty object or array has no child keys but must still appear. As in the JSON provider, {} maps to null and [] to "".
         switch (value)
         {
             case HoconObject { Fields.Count: > 0 } fields: AddFields(key, fields); break;

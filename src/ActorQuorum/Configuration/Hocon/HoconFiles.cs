@@ -11,7 +11,7 @@ internal sealed record HoconFile(string Name, HoconFile? IncludedBy)
 
 internal sealed record HoconInclude(string Name, bool IsRequired, bool MayGuessExtension, Origin Origin, int NestingDepth);
 
-/// <summary>Reads files with their includes, within limits.</summary>
+/// <summary>Reads files and their includes, enforcing <see cref="HoconLimits"/>.</summary>
 internal sealed class HoconFiles
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
@@ -21,14 +21,12 @@ internal sealed class HoconFiles
 
     public static ObjectNode Read(string path) => Read(path, out _);
 
-    /// <summary>Reads a file with all its includes.</summary>
-    /// <param name="path">The path of the file.</param>
-    /// <param name="missing">A warning for each include without a file.</param>
+    /// <summary>Reads a file and its includes. <paramref name="missing"/> receives a warning for each missing optional include.</summary>
     public static ObjectNode Read(string path, out IReadOnlyList<string> missing)
     {
         var start = new Origin(path, 1);
         if (!IsUsable(path)) throw start.Error("expected a file name, such as \"cluster.conf\".");
-        if (Directory.Exists(path)) throw start.Error("this is a directory: name the configuration file in it.");
+        if (Directory.Exists(path)) throw start.Error("this is a directory: specify the path of a configuration file.");
         if (!File.Exists(path))
             throw start.Error(
                 $"the file does not exist (looked for '{Path.GetFullPath(path)}'): check its name and the current directory.");
@@ -37,7 +35,7 @@ internal sealed class HoconFiles
         return files.ReadExisting(new HoconFile(path, null), start, [HoconPath.Root], 0);
     }
 
-    /// <summary>Parses a text. Errors use <paramref name="name"/>, and includes are relative to it.</summary>
+    /// <summary>Parses a string as if it were the file <paramref name="name"/>, which is used for errors and relative includes.</summary>
     public static ObjectNode ReadText(string text, string name) =>
         new HoconParser(text, new HoconFile(name, null), new HoconFiles(), [HoconPath.Root], 0).ParseRoot();
 
@@ -50,7 +48,8 @@ internal sealed class HoconFiles
         foreach (var path in Candidates(include, by).Where(File.Exists))
         {
             if (by.IsWithin(Path.GetFullPath(path)))
-                throw origin.Error($"include cycle: '{path}' includes itself, directly or through other files; remove one of the includes.");
+                throw origin.Error(
+                    $"include cycle: '{path}' includes itself, directly or through other files; remove one of the includes.");
             if (by.Depth + 1 > HoconLimits.IncludeDepth)
                 throw origin.Error($"includes are nested more than {HoconLimits.IncludeDepth} levels deep; use fewer levels.");
             var read = ReadExisting(new HoconFile(path, by), origin, scopes, include.NestingDepth);
@@ -61,7 +60,8 @@ internal sealed class HoconFiles
         if (all is null && include.IsRequired)
         {
             throw origin.Error(
-                $"the required include '{include.Name}' does not exist beside '{by.Name}': create it, or remove required( ) if the file is optional.");
+                $"the required include '{include.Name}' does not exist beside '{by.Name}': "
+                + "create it, or remove required( ) if the file is optional.");
         }
 
         if (all is null) _missing.Add($"{origin}: nothing is included, because '{include.Name}' does not exist.");
@@ -77,7 +77,8 @@ internal sealed class HoconFiles
 
     private ObjectNode ReadExisting(HoconFile file, Origin asked, IReadOnlyList<HoconPath> scopes, int nestingDepth)
     {
-        if (++_filesRead > HoconLimits.Files) throw asked.Error($"more than {HoconLimits.Files} files are included in total; include fewer.");
+        if (++_filesRead > HoconLimits.Files)
+            throw asked.Error($"more than {HoconLimits.Files} files are included in total; include fewer.");
         var start = new Origin(file.Name, 1);
         byte[] bytes;
         try
@@ -102,7 +103,8 @@ internal sealed class HoconFiles
             if (content.Length + length > HoconLimits.FileSizeBytes)
             {
                 throw start.Error(
-                    $"the file is larger than {HoconLimits.FileSizeBytes} bytes, the limit for a configuration; check that it is the right file.");
+                    $"the file is larger than {HoconLimits.FileSizeBytes} bytes, the limit for a configuration; "
+                    + "check that it is the right file.");
             }
 
             content.Write(chunk, 0, length);

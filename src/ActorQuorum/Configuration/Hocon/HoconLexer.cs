@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>Splits a text into tokens, on demand.</summary>
 internal sealed class HoconLexer(string text, string file)
 {
     private const string Forbidden = "$\"{}[]:=,+#`^?!@*&\\";
@@ -64,7 +63,8 @@ internal sealed class HoconLexer(string text, string file)
     private string Unquoted()
     {
         var start = _at;
-        while (_at < text.Length && !IsWhitespace(text[_at]) && !StartsWith("//") && (!Forbidden.Contains(text[_at]) || IsExponentSign(start)))
+        while (_at < text.Length && !IsWhitespace(text[_at]) && !StartsWith("//")
+            && (!Forbidden.Contains(text[_at]) || IsExponentSign(start)))
         {
             _at++;
         }
@@ -85,9 +85,10 @@ internal sealed class HoconLexer(string text, string file)
         var opened = _line;
         var start = _at + 3;
         var end = text.IndexOf("\"\"\"", start, StringComparison.Ordinal);
-        if (end < 0) throw new ConfigurationException(file, opened, "the string that starts with \"\"\" is not closed: add \"\"\" at its end.");
+        if (end < 0)
+            throw new ConfigurationException(file, opened, "the string that starts with \"\"\" is not closed: add \"\"\" at its end.");
 
-        // In a longer run of quotes, the last three close the string. The others belong to it.
+        // In a run of more than three quotes, the last three close the string and the rest are content.
         while (end + 3 < text.Length && text[end + 3] == '"') end++;
         _at = end + 3;
         var content = text[start..end];
@@ -102,11 +103,13 @@ internal sealed class HoconLexer(string text, string file)
         while (true)
         {
             if (_at >= text.Length || text[_at] == '\n')
-                throw Error("the string is not closed before the end of the line: add the closing '\"', or use \"\"\" for a text with several lines.");
+                throw Error(
+                    "the string is not closed before the end of the line: add the closing '\"', or use \"\"\" for a multi-line string.");
             var c = text[_at++];
             if (c == '"') return content.ToString();
             if (c == '\\') content.Append(Escape());
-            else if (c < ' ') throw Error($"a control character (U+{(int)c:X4}) is not allowed in a quoted string: write it as \\u{(int)c:X4}.");
+            else if (c < ' ')
+                throw Error($"a control character (U+{(int)c:X4}) is not allowed in a quoted string: write it as \\u{(int)c:X4}.");
             else content.Append(c);
         }
     }

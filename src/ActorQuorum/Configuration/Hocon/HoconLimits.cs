@@ -1,7 +1,7 @@
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// Limits for reading a configuration. They are far above real configurations, and protect the process from harmful ones.
+/// Limits that protect the process from pathological configuration files. Real configurations stay far below them.
 /// </summary>
 internal static class HoconLimits
 {
@@ -18,9 +18,9 @@ internal static class HoconLimits
     /// <summary>The longest chain of substitutions, or of values built on earlier values of their key.</summary>
     public const int SubstitutionDepth = 512;
 
-    /// <summary>The largest number of values processed to resolve all substitutions. Each substitution can double the result.</summary>
+    /// <summary>The maximum number of values visited while resolving. Each substitution can double the size of the result.</summary>
     public const int ResolvedValues = 1_000_000;
 
-    /// <summary>The largest total length of all concatenated strings.</summary>
+    /// <summary>The maximum total length of all concatenated strings.</summary>
     public const int ConcatenatedChars = 16 << 20;
 }

@@ -11,7 +11,7 @@ internal sealed class LiteralNode(HoconScalar value) : HoconNode(value.Origin)
     public HoconScalar Value { get; } = value;
 }
 
-/// <summary>Whitespace between two values on a line. It is part of a string, but has no meaning between arrays or objects.</summary>
+/// <summary>Whitespace between two values on a line. It is preserved between strings and ignored between arrays or objects.</summary>
 internal sealed class WhitespaceNode(Origin origin, string text) : HoconNode(origin)
 {
     public string Text { get; } = text;
@@ -47,7 +47,7 @@ internal sealed class PreviousNode(Origin origin) : HoconNode(origin);
 
 internal sealed record Assignment(Origin KeyOrigin, HoconNode Value);
 
-/// <summary>An object, with all assignments to each key, the oldest first. The resolver merges them.</summary>
+/// <summary>An object that keeps every assignment to each key, in source order. The resolver merges them.</summary>
 internal sealed class ObjectNode(Origin origin) : HoconNode(origin)
 {
     public OrderedDictionary<string, List<Assignment>> Fields { get; } = new(StringComparer.Ordinal);
@@ -64,7 +64,6 @@ internal sealed class ObjectNode(Origin origin) : HoconNode(origin)
         AssignmentsOf(path[0]).Add(new Assignment(keyOrigin, value));
     }
 
-    /// <summary>Copies all assignments from an included file.</summary>
     public void Include(ObjectNode included)
     {
         foreach (var (key, assignments) in included.Fields) AssignmentsOf(key).AddRange(assignments);

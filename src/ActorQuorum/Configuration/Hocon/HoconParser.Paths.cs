@@ -4,7 +4,7 @@ namespace ActorQuorum.Configuration.Hocon;
 
 internal sealed partial class HoconParser
 {
-    /// <summary>Parses a path. Dots outside quotes separate its elements. Whitespace inside belongs to them.</summary>
+    /// <summary>Parses a path. Unquoted dots separate the elements, and inner whitespace is preserved.</summary>
     private HoconPath ParsePath(string what)
     {
         if (!_token.IsText) throw Here.Error($"expected {what}, found {_token.Describe()}.");
@@ -69,7 +69,8 @@ internal sealed partial class HoconParser
             var (head, _) when head.Contains("url(", StringComparison.Ordinal) || head.Contains("classpath(", StringComparison.Ordinal) =>
                 throw origin.Error("only files can be included: write include \"file.conf\"."),
             _ => throw origin.Error(
-                "unknown form of include: write include \"x\", include file(\"x\"), include required(\"x\") or include required(file(\"x\"))."),
+                "unknown form of include: "
+                + "write include \"x\", include file(\"x\"), include required(\"x\") or include required(file(\"x\"))."),
         };
         if (path is null) throw origin.Error("an include within an array is not supported: include at a key, and refer to it with ${key}.");
 

@@ -31,11 +31,12 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         ParseFields(root, scopes[0], depth, TokenKind.CloseBrace);
         SkipNewlines();
         if (_token.Kind == TokenKind.End) return root;
-        throw Here.Error($"{_token.Describe()} is after the '}}' that closes the file's object: remove it, or remove the braces around the file.");
+        throw Here.Error(
+            $"{_token.Describe()} is after the '}}' that closes the file's object: remove it, or remove the braces around the file.");
     }
 
     /// <summary>
-    /// Parses fields up to the closing token. <paramref name="path"/> is null within an array, because no path leads there.
+    /// Parses fields up to the closing token. <paramref name="path"/> is null within an array, because array elements have no path.
     /// </summary>
     private void ParseFields(ObjectNode target, HoconPath? path, int nesting, TokenKind close)
     {
@@ -67,7 +68,8 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         }
 
         var value = ParseValue(valuePath, nesting, $"a value for '{key}'");
-        if (separator == TokenKind.Append) value = new ConcatenationNode(origin, [new PreviousNode(origin), new ArrayNode(origin, [value])]);
+        if (separator == TokenKind.Append)
+            value = new ConcatenationNode(origin, [new PreviousNode(origin), new ArrayNode(origin, [value])]);
         target.Assign([.. key.Elements], origin, value);
     }
 

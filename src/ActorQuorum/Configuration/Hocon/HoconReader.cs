@@ -7,7 +7,7 @@ internal static class HoconReader
 
     public static HoconObject ReadText(string text, string name) => Resolve([HoconFiles.ReadText(text, name)]);
 
-    /// <summary>Merges the layers, the least important first, and resolves all substitutions.</summary>
+    /// <summary>Merges the layers and resolves all substitutions. Later layers override earlier ones.</summary>
     public static HoconObject Resolve(IReadOnlyList<ObjectNode> layers, Func<string, string?>? environment = null) =>
         new HoconResolver(layers, environment ?? Environment.GetEnvironmentVariable).Resolve();
 }

@@ -78,7 +78,8 @@ internal sealed partial class HoconResolver
             if (_concatenatedChars + text.Length > HoconLimits.ConcatenatedChars)
             {
                 throw node.Origin.Error(
-                    $"concatenated strings exceed {HoconLimits.ConcatenatedChars} characters, because substitutions multiply each other; use fewer.");
+                    $"concatenated strings exceed {HoconLimits.ConcatenatedChars} characters, "
+                    + "because substitutions multiply each other; use fewer.");
             }
         }
 

@@ -14,7 +14,7 @@ internal sealed partial class HoconResolver
     /// <summary>The substitutions and concatenations that are being resolved.</summary>
     private readonly HashSet<HoconNode> _underway = [];
 
-    /// <summary>The substitutions among them, in the order of their references.</summary>
+    /// <summary>The substitutions that are being resolved, outermost first. Used to report a cycle.</summary>
     private readonly List<SubstitutionNode> _chain = [];
 
     /// <summary>The nodes that created the objects and arrays around the current value.</summary>
@@ -103,7 +103,8 @@ internal sealed partial class HoconResolver
         if (++_valuesLookedAt > HoconLimits.ResolvedValues)
         {
             throw node.Origin.Error(
-                $"resolving the substitutions takes more than {HoconLimits.ResolvedValues} steps, because they multiply each other; use fewer.");
+                $"resolving the substitutions takes more than {HoconLimits.ResolvedValues} steps, "
+                + "because they multiply each other; use fewer.");
         }
 
         switch (node)
@@ -117,12 +118,14 @@ internal sealed partial class HoconResolver
         if (_underway.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw TooLong(node);
         _underway.Add(node);
-        var outline = node is SubstitutionNode substitution ? Substitute(substitution) : Concatenate((ConcatenationNode)node, assignments, index);
+        var outline = node is SubstitutionNode substitution
+            ? Substitute(substitution)
+            : Concatenate((ConcatenationNode)node, assignments, index);
         _underway.Remove(node);
         return outline;
     }
 
-    /// <summary>Counts the assignments, among the first <paramref name="count"/>, that precede all those being resolved.</summary>
+    /// <summary>Returns the index of the first assignment that is being resolved, or <paramref name="count"/> if there is none.</summary>
     private int FirstUnderway(List<Assignment> assignments, int count)
     {
         for (var i = 0; i < count; i++)

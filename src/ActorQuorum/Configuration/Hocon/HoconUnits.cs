@@ -18,8 +18,7 @@ internal static class HoconUnits
         [(1, "B b byte bytes"), .. PowersOfTen(), .. PowersOfTwo()]);
 
     /// <summary>
-    /// Parses a duration. A number without a unit is in milliseconds. Returns false if the text is invalid or too large for a <see
-    /// cref="TimeSpan"/>.
+    /// Parses a duration. The default unit is milliseconds. Returns false if the text is invalid or overflows <see cref="TimeSpan"/>.
     /// </summary>
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
@@ -29,8 +28,7 @@ internal static class HoconUnits
     }
 
     /// <summary>
-    /// Parses a size. A number without a unit is in bytes, and fractions of a byte are dropped. Returns false if the text is invalid or
-    /// over 8 EiB.
+    /// Parses a size, rounded down to whole bytes. The default unit is bytes. Returns false if the text is invalid or exceeds 8 EiB.
     /// </summary>
     public static bool TryParseSize(string text, out long sizeBytes) => TryParse(text, BytesOfUnit, "B", out sizeBytes);
 
@@ -64,7 +62,7 @@ internal static class HoconUnits
         foreach (var prefix in (string[])["kilo", "mega", "giga", "tera", "peta", "exa", "zetta", "yotta"])
         {
             factor *= 1000;
-            // Only the prefix for 1000 is a small letter: kB, MB, GB.
+            // Only the kilo prefix is lowercase: kB, MB, GB.
             var letter = factor == 1000 ? 'k' : char.ToUpperInvariant(prefix[0]);
             yield return (factor, $"{letter}B {prefix}byte {prefix}bytes");
         }
@@ -83,5 +81,7 @@ internal static class HoconUnits
     }
 
     private static Dictionary<string, decimal> Units(params IReadOnlyList<(decimal Factor, string Names)> units) =>
-        units.SelectMany(u => u.Names.Split(' ').Select(name => (name, u.Factor))).ToDictionary(u => u.name, u => u.Factor, StringComparer.Ordinal);
+        units
+            .SelectMany(u => u.Names.Split(' ').Select(name => (name, u.Factor)))
+            .ToDictionary(u => u.name, u => u.Factor, StringComparer.Ordinal);
 }

@@ -31,7 +31,7 @@ internal sealed record HoconArray(Origin Origin, IReadOnlyList<HoconValue> Items
 }
 
 /// <summary>
-/// A field of an object, with the position where its key was last written. That is not the position of a substituted value.
+/// A field of an object, with the location of its last assignment. A value that comes from a substitution has a different origin.
 /// </summary>
 internal sealed record HoconField(Origin KeyOrigin, HoconValue Value);
 

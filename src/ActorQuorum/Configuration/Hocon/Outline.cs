@@ -1,8 +1,8 @@
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// A partly resolved value: its type and its keys are known, but deeper values are unresolved. So an object can refer to paths within
-/// itself.
+/// A partly resolved value: its type and keys are known, but its children are still unresolved. This allows an object to refer to
+/// paths within itself.
 /// </summary>
 internal abstract record Outline;
 
@@ -13,7 +13,7 @@ internal sealed record ArrayOutline(Origin Origin, IReadOnlyList<HoconNode> Item
 
 internal sealed record ObjectOutline(Origin Origin, OrderedDictionary<string, List<Assignment>> Fields) : Outline
 {
-    /// <summary>Merges objects. The first one was written last, and wins.</summary>
+    /// <summary>Merges objects that are listed in reverse source order, so the first object takes precedence.</summary>
     public static ObjectOutline Merge(IReadOnlyList<ObjectOutline> latestFirst)
     {
         if (latestFirst.Count == 1) return latestFirst[0];

@@ -4,11 +4,10 @@ using Microsoft.Extensions.Configuration;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Converts the section <c>actorquorum</c> of an IConfiguration, so that it can be merged with reference.conf and checked like a file.
+/// Converts the <c>actorquorum</c> section of an IConfiguration, so that it can be merged with reference.conf and validated like a file.
 /// </summary>
 internal static class ConfigurationLayer
 {
-    /// <summary>Reads the section.</summary>
     /// <exception cref="ConfigurationException">The section does not exist.</exception>
     public static ObjectNode Of(IConfiguration configuration)
     {
@@ -27,7 +26,8 @@ internal static class ConfigurationLayer
     }
 
     private static IConfigurationSection SectionOf(IConfiguration configuration) =>
-        configuration is IConfigurationSection section && section.Key.Equals(ReferenceConfiguration.RootKey, StringComparison.OrdinalIgnoreCase)
+        configuration is IConfigurationSection section
+        && section.Key.Equals(ReferenceConfiguration.RootKey, StringComparison.OrdinalIgnoreCase)
             ? section
             : configuration.GetSection(ReferenceConfiguration.RootKey);
 
@@ -48,7 +48,7 @@ internal static class ConfigurationLayer
             var key = KnownKey(child.Key, reference);
             var inner = reference?.Fields.GetValueOrDefault(key)?.Value as HoconObject;
 
-            // An empty object appears as a key without a value. It changes nothing.
+            // An empty object appears as a key without a value. Skip it, so that it does not replace the defaults.
             if (inner is not null && string.IsNullOrEmpty(child.Value) && !child.GetChildren().Any()) continue;
             node.Assign([key], new Origin($"configuration {child.Path}", 0), NodeOf(child, inner));
         }
@@ -57,8 +57,8 @@ internal static class ConfigurationLayer
     }
 
     /// <summary>
-    /// Returns the key with the right letter case. An IConfiguration ignores case, because environment variables are often in capitals, but
-    /// our keys are case-sensitive.
+    /// Returns the key with the casing used in reference.conf. HOCON keys are case-sensitive, but IConfiguration keys are not, and
+    /// environment variables are often uppercase.
     /// </summary>
     private static string KnownKey(string key, HoconObject? reference) =>
         reference?.Fields.Keys.FirstOrDefault(known => known.Equals(key, StringComparison.OrdinalIgnoreCase)) ?? key;

@@ -53,7 +53,8 @@ internal static class ConstantElectionReader
             ? options
             : throw Conflict(
                 section, "lost", "stop-acting",
-                $"is invalid: lost ({Ms(options.Lost)}) must be at least stop-acting ({Ms(options.StopActing)}) plus heartbeat ({Ms(options.Heartbeat)}), "
+                $"is invalid: lost ({Ms(options.Lost)}) must be at least stop-acting ({Ms(options.StopActing)}) "
+                + $"plus heartbeat ({Ms(options.Heartbeat)}), "
                 + "or the next master could act before the previous one has stopped.");
     }
 
@@ -85,7 +86,8 @@ internal static class ConstantElectionReader
         }
         catch (ArgumentException)
         {
-            throw section.Error("listen", $"must be \"host:port\" such as \"0.0.0.0:8080\", with port 0 for any free one, but is \"{text}\".");
+            throw section.Error(
+                "listen", $"must be \"host:port\" such as \"0.0.0.0:8080\", with port 0 for any free port, but is \"{text}\".");
         }
     }
 
@@ -95,19 +97,24 @@ internal static class ConstantElectionReader
         if (!PeerContact.IsHost(text))
             throw section.Error("advertise", $"must be an address or a host name without a port, but is \"{text}\".");
         return IPAddress.TryParse(text, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
-            ? throw section.Error("advertise", $"is \"{text}\", but no node can connect to this address: write an address of this machine, or remove the key.")
+            ? throw section.Error(
+                "advertise",
+                $"is \"{text}\", but no node can connect to this address: specify an address of this machine, or remove the key.")
             : text;
     }
 
     private static string ReadBroadcast(SettingsSection section)
     {
         var text = section.Text("address");
-        return IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && text.Count(c => c == '.') == 3
+        return IPAddress.TryParse(text, out var address)
+            && address.AddressFamily == AddressFamily.InterNetwork
+            && text.Count(c => c == '.') == 3
             ? text
-            : throw section.Error("address", $"must be an IPv4 broadcast address such as \"255.255.255.255\" or \"192.168.1.255\", but is \"{text}\".");
+            : throw section.Error(
+                "address", $"must be an IPv4 broadcast address such as \"255.255.255.255\" or \"192.168.1.255\", but is \"{text}\".");
     }
 
-    /// <summary>Creates an error for two keys that do not fit together. It points to the one that the user wrote.</summary>
+    /// <summary>Creates an error for two conflicting keys, located at the key that the user set.</summary>
     private static ConfigurationException Conflict(SettingsSection section, string one, string other, string problem) =>
         section.Error(section.IsGiven(one) || !section.IsGiven(other) ? one : other, problem);
 

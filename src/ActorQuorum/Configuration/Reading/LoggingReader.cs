@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Reads the section <c>logging</c>.</summary>
 internal static class LoggingReader
 {
     private const long KiB = 1L << 10;
@@ -53,13 +52,13 @@ internal static class LoggingReader
         LogLevel? LevelOf(string room) => section.OptionalText(room) is null ? null : section.Choice(room, Levels);
     }
 
-    /// <summary>Reads <c>logging.file</c>. A string instead of an object is the path; the other settings keep their defaults.</summary>
+    /// <summary>Reads <c>logging.file</c>. A string value is shorthand for <c>logging.file.path</c>.</summary>
     private static LogFileOptions? ReadFile(SettingsSection section)
     {
         var field = section.Field("file");
         if (field.Value is HoconScalar) return section.OptionalText("file") is { } path ? new() { Path = path } : null;
 
-        // The default is missing only if a string replaced it before. Logging to no file would then be a silent mistake.
+        // "path" is missing only if this object overrode an earlier shorthand string. Fail rather than silently drop the log file.
         if (field.Value is HoconObject o && !o.Fields.ContainsKey("path"))
         {
             throw field.KeyOrigin.Error(

@@ -20,18 +20,20 @@ internal static class MembersReader
         if (cluster.Field("members").Value is not HoconObject members)
             throw cluster.Error("members", "must be an object, members { n1 { … } }, with the name of each member as its key.");
         if (members.Fields.Count == 0)
-            throw cluster.Error("members", "is empty: add at least one member, for example n1 { peer = \"host:port\", client = \"host:port\" }.");
+            throw cluster.Error(
+                "members", "is empty: add at least one member, for example n1 { peer = \"host:port\", client = \"host:port\" }.");
         if (members.Fields.Count > MaxMembers)
         {
             throw cluster.Error(
-                "members", $"has {members.Fields.Count} members, but at most {MaxMembers} are allowed, because each write waits for a majority.");
+                "members",
+                $"has {members.Fields.Count} members, but at most {MaxMembers} are allowed, because each write waits for a majority.");
         }
 
         var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         return [.. members.Fields.Select(m => Read(m.Key, m.Value, taken)).OrderBy(m => m.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Returns why a text is not a valid name, or null if it is. Names are used in directories and addresses.</summary>
+    /// <summary>Returns an error message, or null if the name is valid. Names must be safe to use in paths and addresses.</summary>
     public static string? ValidateName(string text) =>
         text.Length is >= 1 and <= MaxNameLength
         && text is not ("." or "..")
@@ -54,13 +56,15 @@ internal static class MembersReader
             if (field.Value is not HoconScalar { Kind: ScalarKind.String } scalar || !IsHostAndPort(scalar.Text))
             {
                 throw field.KeyOrigin.Error(
-                    $"{path}.{key} must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:7101\", but is {field.Value.Describe()}.");
+                    $"{path}.{key} must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:7101\", "
+                    + $"but is {field.Value.Describe()}.");
             }
 
             if (!taken.TryAdd(scalar.Text, $"{path}.{key}"))
             {
                 throw field.KeyOrigin.Error(
-                    $"{path}.{key} is \"{scalar.Text}\", which is also the value of {taken[scalar.Text]}: each address needs its own host or port.");
+                    $"{path}.{key} is \"{scalar.Text}\", which is also the value of {taken[scalar.Text]}: "
+                    + "each address needs its own host or port.");
             }
 
             return scalar.Text;

@@ -1,6 +1,5 @@
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Reads the section <c>server.tls</c>.</summary>
 internal static class ServerTlsReader
 {
     private static readonly Dictionary<string, ClientCertificates> Modes = new(StringComparer.OrdinalIgnoreCase)
@@ -18,19 +17,25 @@ internal static class ServerTlsReader
         var (certificate, authority) = (section.OptionalText("certificate"), section.OptionalText("authority"));
         if (certificate is null)
         {
-            // A user who sets any of them does not want to send plain text.
+            // A user who sets any other TLS key expects encryption, so fail rather than silently serve plaintext.
             string[] texts = ["key", "password", "authority"];
             var useless = texts.FirstOrDefault(key => section.OptionalText(key) is not null)
                 ?? (mode != ClientCertificates.Off ? "client-certificates" : allowsPlain ? "allow-plain" : null);
-            return useless is null ? null : throw section.Error(useless, "has no effect without a certificate: set server.tls.certificate.");
+            return useless is null
+                ? null
+                : throw section.Error(useless, "has no effect without a certificate: set server.tls.certificate.");
         }
 
         if (mode != ClientCertificates.Off && authority is null)
-            throw section.Error("client-certificates", "needs the authority that signs them: set server.tls.authority.");
+            throw section.Error("client-certificates", "requires a certificate authority: set server.tls.authority.");
         if (mode == ClientCertificates.Off && authority is not null)
-            throw section.Error("authority", "has no effect, because clients are not asked for certificates: set server.tls.client-certificates to required or optional.");
+            throw section.Error(
+                "authority",
+                "has no effect, because clients are not asked for certificates: "
+                + "set server.tls.client-certificates to required or optional.");
         if (allowsPlain && mode == ClientCertificates.Required)
-            throw section.Error("allow-plain", "contradicts server.tls.client-certificates = required: use optional until all clients use TLS.");
+            throw section.Error(
+                "allow-plain", "contradicts server.tls.client-certificates = required: use optional until all clients use TLS.");
         return new()
         {
             Certificate = certificate,

@@ -19,14 +19,15 @@ internal static class SettingsReader
     };
 
     /// <summary>The names of the runtimes, for the configuration and the command line.</summary>
-    public static IReadOnlyDictionary<string, NodeRuntime> Runtimes { get; } = new Dictionary<string, NodeRuntime>(StringComparer.OrdinalIgnoreCase)
-    {
-        ["loop"] = NodeRuntime.Loop,
-        ["pool"] = NodeRuntime.Pool,
-        ["threads"] = NodeRuntime.Threads,
-    };
+    public static IReadOnlyDictionary<string, NodeRuntime> Runtimes { get; } =
+        new Dictionary<string, NodeRuntime>(StringComparer.OrdinalIgnoreCase)
+        {
+            ["loop"] = NodeRuntime.Loop,
+            ["pool"] = NodeRuntime.Pool,
+            ["threads"] = NodeRuntime.Threads,
+        };
 
-    /// <summary>Returns the section <c>storage</c>. The short form <c>storage = memory</c> means an object with that kind.</summary>
+    /// <summary>Returns the <c>storage</c> section. <c>storage = memory</c> is shorthand for <c>storage.kind = memory</c>.</summary>
     public static SettingsSection StorageSection(SettingsSection root, Origin start)
     {
         var field = root.Field("storage");
@@ -37,7 +38,7 @@ internal static class SettingsReader
             return new SettingsSection("storage", new HoconObject(kind.Origin, fields), reference, start);
         }
 
-        // The default is missing only if a string replaced it before. Using the disk would then be a silent mistake.
+        // "kind" is missing only if this object overrode an earlier shorthand string. Fail rather than silently default to disk.
         if (field.Value is HoconObject o && !o.Fields.ContainsKey("kind"))
         {
             throw field.KeyOrigin.Error(
@@ -53,7 +54,9 @@ internal static class SettingsReader
     {
         SegmentSizeBytes = storage.Size("segment-size", 64 * KiB, GiB),
         ReserveBytes = storage.Size("reserve", 0, TiB),
-        CheckInterval = storage.IsNull("check-interval") ? null : storage.Duration("check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
+        CheckInterval = storage.IsNull("check-interval")
+            ? null
+            : storage.Duration("check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
         QuotaBytes = storage.IsNull("quota") ? null : storage.Size("quota", MiB, TiB),
     };
 
@@ -100,7 +103,8 @@ internal static class SettingsReader
         throw section.Error(
             keys.FirstOrDefault(section.IsGiven) ?? keys[0],
             $"is invalid: limits.frame-size ({limits.FrameSizeBytes} bytes) must be at least limits.request-size "
-            + $"({limits.RequestSizeBytes}) and limits.append-size ({limits.AppendSizeBytes}) together, because a frame can contain a full AppendEntries and one more command.");
+            + $"({limits.RequestSizeBytes}) and limits.append-size ({limits.AppendSizeBytes}) together, "
+            + "because a frame can contain a full AppendEntries and one more command.");
     }
 
     public static SnapshotOptions ReadSnapshot(SettingsSection section, SettingsSection limits)
@@ -118,12 +122,14 @@ internal static class SettingsReader
             ChunkSizeBytes = (int)section.Size("chunk-size", 4 * KiB, 16 * MiB),
         };
 
-        // A frame has some numbers besides the chunk. If the user did not set a chunk size, it is reduced to fit.
-        if (!section.IsGiven("chunk-size")) return snapshot with { ChunkSizeBytes = (int)Math.Min(snapshot.ChunkSizeBytes, frameBytes - KiB) };
+        // Leave 1 KiB of the frame for the message header. The default chunk size is reduced to fit, but an explicit size is not.
+        if (!section.IsGiven("chunk-size"))
+            return snapshot with { ChunkSizeBytes = (int)Math.Min(snapshot.ChunkSizeBytes, frameBytes - KiB) };
         return snapshot.ChunkSizeBytes <= frameBytes - KiB
             ? snapshot
             : throw section.Error(
-                "chunk-size", $"is invalid: a chunk of {snapshot.ChunkSizeBytes} bytes and 1KiB more must fit into limits.frame-size ({frameBytes} bytes).");
+                "chunk-size",
+                $"is invalid: a chunk of {snapshot.ChunkSizeBytes} bytes plus 1KiB must fit into limits.frame-size ({frameBytes} bytes).");
     }
 
     public static CompactionOptions ReadCompaction(SettingsSection section) => new()
@@ -145,7 +151,8 @@ internal static class SettingsReader
     {
         AllowedHosts = section.Texts("allowed-hosts"),
         AdminAddress = section.OptionalText("admin-address") is { } address && !MembersReader.IsHostAndPort(address)
-            ? throw section.Error("admin-address", $"must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:2390\", but is \"{address}\".")
+            ? throw section.Error(
+                "admin-address", $"must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:2390\", but is \"{address}\".")
             : section.OptionalText("admin-address"),
         Tls = ServerTlsReader.Read(section.Section("tls")),
     };

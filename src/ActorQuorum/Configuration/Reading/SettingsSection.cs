@@ -4,8 +4,8 @@ using ActorQuorum.Configuration.Hocon;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Reads one object of the configuration. Each getter checks the type and range of a key. Keys that are missing in <paramref name="given"/>
-/// are read from <paramref name="reference"/>.
+/// Reads one configuration object. Each getter validates the type and range of a value. Keys that are missing from
+/// <paramref name="given"/> are read from <paramref name="reference"/>.
 /// </summary>
 internal sealed class SettingsSection(string path, HoconObject given, HoconObject reference, Origin fallback)
 {
@@ -27,7 +27,7 @@ internal sealed class SettingsSection(string path, HoconObject given, HoconObjec
 
     public bool IsNull(string key) => Field(key).Value is HoconScalar { Kind: ScalarKind.Null };
 
-    /// <summary>Creates an error for a key. If the user did not write the key, the error points to the object where it belongs.</summary>
+    /// <summary>Creates an error for a key. If the user did not set the key, the error points to the enclosing object.</summary>
     public ConfigurationException Error(string key, string problem)
     {
         var origin = IsGiven(key) ? Field(key).KeyOrigin : fallback;
@@ -60,13 +60,15 @@ internal sealed class SettingsSection(string path, HoconObject given, HoconObjec
         {
             HoconArray array => [.. array.Items],
 
-            // An IConfiguration has an array as an object with the keys 0, 1 and so on, and an empty array as an empty text.
-            HoconObject entries when entries.Fields.Keys.All(index => int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out _)) =>
+            // IConfiguration represents an array as an object with the keys 0, 1 and so on, and an empty array as an empty string.
+            HoconObject entries
+                when entries.Fields.Keys.All(index => int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out _)) =>
                 [.. entries.Fields.Values.Select(field => field.Value)],
             HoconScalar { Text: "" } => [],
             _ => [value],
         };
-        return items.Length == 0 ? [] : Array.ConvertAll(items, item => item is HoconScalar { Kind: not ScalarKind.Null, Text.Length: > 0 } text
+        if (items.Length == 0) return [];
+        return Array.ConvertAll(items, item => item is HoconScalar { Kind: not ScalarKind.Null, Text.Length: > 0 } text
             ? text.Text
             : throw Error(key, $"must be an array of strings such as [\"a\", \"b\"], but contains {item.Describe()}."));
     }

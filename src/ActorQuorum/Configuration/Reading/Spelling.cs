@@ -1,9 +1,9 @@
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Finds the known key that a misspelled one resembles.</summary>
+/// <summary>Suggests a known key for a misspelled key.</summary>
 internal static class Spelling
 {
-    // Longer keys are not compared. The limit also keeps the table below small.
+    // Longer keys get no suggestion, which bounds the cost of computing the edit distance.
     private const int MaxLength = 128;
 
     /// <summary>Returns the known path that is most similar, or null if none is similar enough.</summary>
@@ -15,7 +15,7 @@ internal static class Spelling
     }
 
     /// <summary>
-    /// Returns how many letters can be wrong: two in a short key, so that it can have two swapped letters, and a third of a long one.
+    /// Returns the maximum edit distance: one for a very short key, otherwise two (a transposition) or a third of the key's length.
     /// </summary>
     private static int Tolerance(int length) => length <= 3 ? 1 : Math.Max(2, length / 3);
 

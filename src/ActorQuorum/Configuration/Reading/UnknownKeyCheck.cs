@@ -9,7 +9,6 @@ internal static class UnknownKeyCheck
 
     private static readonly string[] KeysOfMember = ["peer", "client"];
 
-    /// <summary>Checks an object against the built-in reference.</summary>
     public static void Check(HoconObject given) => Check("", given, ReferenceConfiguration.Values);
 
     private static void Check(string path, HoconObject given, HoconObject reference)

@@ -1,8 +1,8 @@
 namespace ActorQuorum.KeyValues.History;
 
 /// <summary>
-/// The oldest readable revision, shared by the store and its views. The store can drop older versions while another thread reads them. It
-/// raises this revision first. So a reader that checks the revision again after reading knows whether versions were missing.
+/// The oldest readable revision, shared by the store and its views. The store can drop older versions while another thread is reading
+/// them, but it raises this revision first. By rechecking the revision after a read, a reader detects whether it may have missed versions.
 /// </summary>
 internal sealed class CompactedRevision
 {

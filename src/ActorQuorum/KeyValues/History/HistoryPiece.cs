@@ -1,6 +1,6 @@
 namespace ActorQuorum.KeyValues.History;
 
-/// <summary>A part of the linked list in <see cref="KeyHistory"/>. One thread writes, and any thread can read.</summary>
+/// <summary>A node of the linked list in <see cref="KeyHistory"/>. One thread writes, and any thread can read.</summary>
 internal sealed class HistoryPiece(HistoryPiece? previous, long firstRevision, long addedBytes)
 {
     public const int Length = 1024;
@@ -11,13 +11,13 @@ internal sealed class HistoryPiece(HistoryPiece? previous, long firstRevision, l
 
     public long FirstRevision { get; } = firstRevision;
 
-    /// <summary>The memory of all versions before this piece.</summary>
+    /// <summary>The total size of all versions added before this chunk.</summary>
     public long AddedBytes { get; } = addedBytes;
 
-    /// <summary>The versions. Those that were taken out are null.</summary>
+    /// <summary>The slot of a removed version is null.</summary>
     public KeyVersion?[] Versions { get; } = new KeyVersion?[Length];
 
-    /// <summary>The number of versions, including those that were taken out.</summary>
+    /// <summary>The number of versions, including removed versions.</summary>
     public int Count
     {
         get => _count;
@@ -36,7 +36,7 @@ internal sealed class HistoryPiece(HistoryPiece? previous, long firstRevision, l
         set => _next = value;
     }
 
-    /// <summary>Returns the position of the first version whose revision is not below <paramref name="revision"/>.</summary>
+    /// <summary>Returns the position of the first version at or after <paramref name="revision"/>.</summary>
     public int Search(long revision)
     {
         var (low, high) = (0, Count);

@@ -6,10 +6,10 @@ namespace ActorQuorum.KeyValues.History;
 /// </summary>
 internal sealed class KeyHistory
 {
-    /// <summary>The approximate memory of a version, without its key and value.</summary>
+    /// <summary>The approximate size of a version, excluding its key and value.</summary>
     private const int VersionBytes = 100;
 
-    /// <summary>The versions of the revision in progress. Nobody reads them, and they can be undone.</summary>
+    /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
     private readonly List<KeyVersion> _open = [];
     private bool _isInOrder = true;
     private int _closed;
@@ -25,10 +25,7 @@ internal sealed class KeyHistory
 
     public KeyHistory() => _first = _last = _recent = new(null, 0, 0);
 
-    /// <summary>A history from a snapshot.</summary>
-    /// <param name="versions">The versions in the order of their revisions.</param>
-    /// <param name="revision">The latest revision.</param>
-    /// <param name="oldest">The oldest complete revision.</param>
+    /// <summary>Restores a history from a snapshot. The versions must be sorted by revision.</summary>
     public KeyHistory(IEnumerable<KeyVersion> versions, long revision, long oldest)
         : this()
     {
@@ -43,10 +40,10 @@ internal sealed class KeyHistory
 
     public long Revision => Volatile.Read(ref _revision);
 
-    /// <summary>The oldest revision that can be read. The versions of older ones may be missing.</summary>
+    /// <summary>The oldest readable revision. Versions of older revisions may have been removed.</summary>
     public long Oldest => Volatile.Read(ref _oldest);
 
-    /// <summary>Adds a version to the revision in progress. The first version of a later revision closes it.</summary>
+    /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
     public void Add(KeyVersion version)
     {
         if (_open.Count > 0 && _open[0].ModRevision < version.ModRevision)
@@ -61,11 +58,11 @@ internal sealed class KeyHistory
     /// <summary>Removes the versions of the revision in progress.</summary>
     public void Undo() => Clear();
 
-    /// <summary>Ends the revision in progress. All its versions become readable at the same time.</summary>
+    /// <summary>Completes the revision in progress. All its versions become visible atomically.</summary>
     public void Close() => Close(int.MaxValue);
 
-    /// <summary>Ends the revision in progress, but handles at most <paramref name="limit"/> versions.</summary>
-    /// <returns>False if it must be called again.</returns>
+    /// <summary>Completes the revision in progress incrementally, at most <paramref name="limit"/> versions per call.</summary>
+    /// <returns>True when the revision is complete.</returns>
     public bool Close(int limit)
     {
         if (_open.Count == 0)
@@ -93,12 +90,12 @@ internal sealed class KeyHistory
         return true;
     }
 
-    /// <summary>The versions of a revision and all later ones, as far as they can be read.</summary>
+    /// <summary>Reads the versions at or after a revision that have not been removed.</summary>
     public Reader ReadFrom(long revision) => new(this, revision);
 
     /// <summary>
-    /// Finds the latest versions that together take at least <paramref name="sizeBytes"/> of memory, and returns their first revision. Only
-    /// the writing thread may call this.
+    /// Returns the first revision of a tail of the history that occupies at least <paramref name="sizeBytes"/>.
+    /// Only the writing thread may call this method.
     /// </summary>
     public long FindRecent(long sizeBytes)
     {
@@ -111,8 +108,8 @@ internal sealed class KeyHistory
     }
 
     /// <summary>
-    /// Finds the oldest revision whose versions take, together with all later ones, at most <paramref name="sizeBytes"/> of memory. Returns the
-    /// latest revision if there is none. Only the writing thread may call this.
+    /// Returns the first revision of the longest tail of the history that fits into <paramref name="sizeBytes"/>, or the latest
+    /// revision if nothing fits. Only the writing thread may call this method.
     /// </summary>
     public long FindLatest(long sizeBytes)
     {
@@ -145,7 +142,7 @@ internal sealed class KeyHistory
         }
     }
 
-    /// <summary>Removes the oldest version of a forgotten revision and returns it, or null if there is none left.</summary>
+    /// <summary>Removes and returns the oldest version below <see cref="Oldest"/>. Returns null if there is none.</summary>
     public KeyVersion? TakeForgotten()
     {
         if (_taken == HistoryPiece.Length && _first.Next is { } next)
@@ -199,13 +196,13 @@ internal sealed class KeyHistory
 
     private static long SizeOf(KeyVersion version) => VersionBytes + version.Key.Length + version.Value.Length;
 
-    /// <summary>Reads the history on any thread. If it stops before the latest revision, the rest was forgotten in the meantime.</summary>
+    /// <summary>Reads the history on any thread. It stops early if a concurrent compaction has removed the next version.</summary>
     internal struct Reader
     {
         private HistoryPiece _piece;
         private int _next;
 
-        /// <summary>Starts at the first version whose revision is not below <paramref name="revision"/>.</summary>
+        /// <summary>Starts at the first version at or after <paramref name="revision"/>.</summary>
         public Reader(KeyHistory history, long revision)
         {
             Latest = history.Revision;

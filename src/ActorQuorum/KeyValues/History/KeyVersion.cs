@@ -1,15 +1,16 @@
 namespace ActorQuorum.KeyValues.History;
 
 /// <summary>
-/// A key after a change. Each version refers to the one before it, so the history of a key is a linked list from new to old. A version
-/// never changes, but a compaction removes its link to older ones. Readers on other threads detect this with
+/// The state of a key after a change. Each version points to its predecessor, so a key's history is a linked list from newest to oldest.
+/// A version is immutable, except that a compaction clears the link. Readers on other threads detect this with
 /// <see cref="CompactedRevision"/>.
 /// </summary>
 internal sealed class KeyVersion
 {
     private KeyVersion? _older;
 
-    private KeyVersion(byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
+    private KeyVersion(
+        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
     {
         Key = key;
         ModRevision = revision;
@@ -43,7 +44,7 @@ internal sealed class KeyVersion
     /// <summary>The live version before this revision; null if the key did not exist, or if that version was dropped.</summary>
     public KeyVersion? Previous => At(ModRevision - 1) is { IsLive: true } previous ? previous : null;
 
-    /// <summary>Whether the key exists at this version. If not, this is the tombstone of a delete.</summary>
+    /// <summary>Whether the key exists at this version. False for a tombstone.</summary>
     public bool IsLive => Version > 0;
 
     public static KeyVersion Put(byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0) =>
@@ -53,10 +54,11 @@ internal sealed class KeyVersion
 
     public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) => new(key, revision, 0, 0, default, 0, older);
 
-    public static KeyVersion Restored(byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease) =>
+    public static KeyVersion Restored(
+        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease) =>
         new(key, revision, createRevision, version, value, lease, null);
 
-    /// <summary>Links a restored version to the one before it, before anybody else sees it.</summary>
+    /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
     public void RestorePast(KeyVersion older) => _older = older;
 
     /// <summary>Returns the version of the key at <paramref name="revision"/>: this one, an older one, or null.</summary>

@@ -4,8 +4,8 @@ using ActorQuorum.KeyValues.Leases;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>
-/// Edits the key index, which is a B+tree. Frozen roots never change: an edit changes only nodes that were created since the last freeze,
-/// and copies older ones. So the writes between two freezes copy each node at most once. Only one thread may edit.
+/// The key index, a copy-on-write B+tree. Frozen roots never change: an edit modifies nodes created since the last freeze in place and
+/// copies older nodes. Each node is therefore copied at most once between two freezes. Only one thread may edit the index.
 /// </summary>
 internal sealed class KeyIndex
 {
@@ -13,7 +13,7 @@ internal sealed class KeyIndex
     private long _edition;
     private int _live;
 
-    /// <summary>The next version at <see cref="_oldest"/> whose past can be dropped.</summary>
+    /// <summary>How far <see cref="DropBeforeOldest"/> has read the versions of revision <see cref="_oldest"/>.</summary>
     private KeyHistory.Reader _atOldest;
     private long _oldest = long.MinValue;
 
@@ -21,27 +21,20 @@ internal sealed class KeyIndex
     {
     }
 
-    /// <summary>Creates an index from the output of <see cref="KeyIndexBuilder"/>.</summary>
-    /// <param name="root">The root. Nothing else may refer to it.</param>
-    /// <param name="live">The number of live keys.</param>
-    /// <param name="sizes">The memory of the keys.</param>
-    /// <param name="history">The versions in the index.</param>
-    /// <param name="leases">The leases, with the keys that are in <paramref name="root"/>.</param>
+    /// <summary>Creates an index from the output of <see cref="KeyIndexBuilder"/>, taking ownership of <paramref name="root"/>.</summary>
     public KeyIndex(IndexNode root, int live, KeySizes sizes, KeyHistory history, LeaseTable leases) =>
         (_root, _live, Sizes, History, Leases) = (root, live, sizes, history, leases);
 
-    /// <summary>The latest versions, in the order of revisions.</summary>
     public KeyHistory History { get; } = new();
 
-    /// <summary>The number of versions that were created so far.</summary>
     public long Written { get; private set; }
 
     public KeySizes Sizes { get; private set; }
 
-    /// <summary>The current index, which changes with the next edit. <see cref="Freeze"/> returns one that does not change.</summary>
+    /// <summary>The current root, valid only until the next edit. Use <see cref="Freeze"/> to get an immutable root.</summary>
     public KeyIndexRoot Current => new(_root, _live, Leases, Sizes);
 
-    /// <summary>The leases. Each edit updates their keys.</summary>
+    /// <summary>The leases. Edits keep each lease's set of attached keys up to date.</summary>
     public LeaseTable Leases { get; set; } = LeaseTable.Empty;
 
     /// <summary>Returns the current index as a root that never changes. Later edits copy its nodes.</summary>
@@ -93,8 +86,8 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Removes what was before the versions at the oldest readable revision, after <see cref="Drop"/> has removed the older ones. Checks at
-    /// most <paramref name="limit"/> versions.
+    /// Removes the predecessors of the versions written at the oldest readable revision, which <see cref="Drop"/> leaves in place.
+    /// Call it after that method has finished. Checks at most <paramref name="limit"/> versions.
     /// </summary>
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long DropBeforeOldest(long limit)
@@ -226,7 +219,7 @@ internal sealed class KeyIndex
 
         public int LiveDelta { get; private set; }
 
-        /// <summary>The right half of a node that was split on the way.</summary>
+        /// <summary>The right half of a split node, which the parent must insert.</summary>
         public IndexChild? Right { get; set; }
 
         public KeyVersion Next(byte[] ownKey, KeyVersion? older)
@@ -234,7 +227,7 @@ internal sealed class KeyIndex
             Previous = older;
             if (_isDelete)
             {
-                LiveDelta = older is { IsLive: true } ? -1 : throw new InvalidOperationException("Only a live key is deleted.");
+                LiveDelta = older is { IsLive: true } ? -1 : throw new InvalidOperationException("Only a live key can be deleted.");
                 return Made = KeyVersion.Tombstone(ownKey, older, _revision);
             }
 

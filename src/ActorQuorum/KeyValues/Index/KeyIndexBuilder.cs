@@ -2,7 +2,7 @@ using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Index;
 
-/// <summary>Builds a key index from keys in ascending order: full leaves first, then the branches over them.</summary>
+/// <summary>Bulk-loads a key index from sorted keys: it fills the leaves, then builds the branches bottom-up.</summary>
 internal sealed class KeyIndexBuilder
 {
     private readonly List<IndexChild> _leaves = [];
@@ -38,7 +38,7 @@ internal sealed class KeyIndexBuilder
         return level[0].Node;
     }
 
-    /// <summary>Adds the versions of a key in the order in which they were made.</summary>
+    /// <summary>Adds the sizes of a key's versions, oldest first.</summary>
     private void Count(KeyVersion newest)
     {
         if (newest.Older is null)

@@ -4,23 +4,21 @@ using ActorQuorum.KeyValues.History;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>
-/// A node of the key index. It can be changed only in its own edition. Later it is frozen, because views may refer to it.
+/// A node of the key index. Each freeze starts a new edition. Nodes from earlier editions are immutable, because views may share them.
 /// </summary>
 internal abstract class IndexNode(long edition)
 {
     /// <summary>The maximum number of slots in a leaf, and of children in a branch.</summary>
     public const int Capacity = 32;
 
-    /// <summary>The edition of the index in which the node was made.</summary>
+    /// <summary>The edition of the index in which the node was created.</summary>
     public long Edition { get; } = edition;
 
     /// <summary>The number of used slots or children.</summary>
     public int Count { get; set; }
 }
 
-/// <summary>A key and its newest version.</summary>
-/// <param name="Key">The key, never changed.</param>
-/// <param name="Newest">The newest version: live or a tombstone.</param>
+/// <summary>A key and its newest version, which may be a tombstone.</summary>
 internal record struct IndexSlot(byte[] Key, KeyVersion Newest);
 
 /// <summary>The slots of a leaf. They are stored inside the leaf, to save an allocation.</summary>
@@ -37,8 +35,7 @@ internal struct IndexChildren
     private IndexChild _first;
 }
 
-/// <summary>A child of a branch.</summary>
-/// <param name="LowKey">No key of the subtree is below this one. Not used for the first child of a branch.</param>
+/// <param name="LowKey">A lower bound for the keys in the subtree. Not used for the first child of a branch.</param>
 /// <param name="Node">The subtree.</param>
 /// <param name="Live">
 /// The number of live keys in the subtree. It is used to count ranges and to skip deleted keys without visiting the subtree.
@@ -111,7 +108,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         Count--;
     }
 
-    /// <summary>Appends the slots of the leaf to the right. They must fit.</summary>
+    /// <summary>Appends the slots of the right sibling. This leaf must have room for them.</summary>
     public void Append(IndexLeaf right)
     {
         var at = Count;
@@ -119,7 +116,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         right.Slots.CopyTo(Slots[at..]);
     }
 
-    /// <summary>Moves the slots from <paramref name="from"/> on into a new leaf.</summary>
+    /// <summary>Moves the slots starting at <paramref name="from"/> into a new leaf.</summary>
     public IndexLeaf SplitOff(int from)
     {
         var right = new IndexLeaf(Edition) { Count = Count - from };
@@ -131,7 +128,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
     }
 }
 
-/// <summary>A branch: subtrees in ascending order.</summary>
+/// <summary>An inner node, with its subtrees in key order.</summary>
 internal sealed class IndexBranch(long edition) : IndexNode(edition)
 {
     private IndexChildren _children;
@@ -189,7 +186,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
         Count--;
     }
 
-    /// <summary>Appends the children of the branch to the right, which has no key below <paramref name="lowKey"/>. They must fit.</summary>
+    /// <summary>Appends the children of the right sibling, whose lower bound is <paramref name="lowKey"/>. They must fit.</summary>
     public void Append(IndexBranch right, byte[] lowKey)
     {
         var at = Count;
@@ -200,7 +197,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
         Children[at].LowKey = lowKey;
     }
 
-    /// <summary>Moves the children from <paramref name="from"/> on into a new branch.</summary>
+    /// <summary>Moves the children starting at <paramref name="from"/> into a new branch.</summary>
     public IndexBranch SplitOff(int from)
     {
         var right = new IndexBranch(Edition) { Count = Count - from };

@@ -6,13 +6,12 @@ namespace ActorQuorum.KeyValues.Index;
 /// <param name="Node">The root node.</param>
 /// <param name="Live">The number of live keys.</param>
 /// <param name="Leases">The leases and their keys.</param>
-/// <param name="Sizes">The memory of the keys.</param>
+/// <param name="Sizes">The memory usage of the keys.</param>
 internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTable Leases, KeySizes Sizes)
 {
-    /// <summary>Means the newest revision.</summary>
+    /// <summary>A sentinel revision that selects the newest version of each key.</summary>
     public const long Newest = long.MaxValue;
 
-    /// <summary>Finds a live key. Returns false if the key does not exist.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) =>
         TryFindSlot(key, out found) && found.Newest.IsLive;
 
@@ -30,7 +29,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     }
 
     /// <summary>
-    /// Counts the live keys of <paramref name="interval"/>. It descends the tree once for each end, and does not visit the keys.
+    /// Counts the live keys in <paramref name="interval"/> without visiting them, by descending the tree once for each bound.
     /// </summary>
     public int Count(KeyInterval interval)
     {

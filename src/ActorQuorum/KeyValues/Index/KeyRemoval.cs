@@ -8,11 +8,11 @@ namespace ActorQuorum.KeyValues.Index;
 /// </summary>
 internal static class KeyRemoval
 {
-    // A merged node has room for more keys, so that the next few puts do not split it again.
+    // Leave free space in a merged node, so that the next few puts do not split it again.
     private const int SparseBelow = IndexNode.Capacity / 4;
     private const int JoinedLimit = IndexNode.Capacity * 3 / 4;
 
-    /// <summary>Removes the key of a tombstone. Returns false if the key was put again.</summary>
+    /// <summary>Removes the key of a tombstone. Returns false if the key has since been re-created.</summary>
     public static bool TryRemove(ref IndexNode root, KeyVersion tombstone, long edition)
     {
         if (!IsNewest(root, tombstone))

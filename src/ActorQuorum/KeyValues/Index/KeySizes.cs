@@ -2,27 +2,25 @@ using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Index;
 
-/// <summary>The memory of the keys in an index. It is updated with each edit, so reading it costs nothing.</summary>
+/// <summary>The memory usage of the keys in an index, maintained incrementally with each edit.</summary>
 /// <param name="HeldBytes">All keys with all their versions.</param>
 /// <param name="LatestBytes">The live keys with their newest version. A compaction cannot free them.</param>
 internal readonly record struct KeySizes(long HeldBytes, long LatestBytes)
 {
-    /// <summary>A key without its bytes: its array and its slot in the tree.</summary>
+    /// <summary>The overhead per key: the array header and the slot in the tree.</summary>
     private const int KeyBytes = 50;
 
-    /// <summary>A version without its value: the object, its place in the history, and the array of the value.</summary>
+    /// <summary>The overhead per version: the object, its slot in the history, and the value's array header.</summary>
     private const int VersionBytes = 110;
 
     private const int LeasedKeyBytes = 70;
 
-    /// <summary>The sizes after a version was added.</summary>
-    /// <param name="made">The new version.</param>
-    /// <param name="before">The version before it. Null if the key is new in the index.</param>
+    /// <summary>Adds the size of a new version. <paramref name="before"/> is null if the key is new to the index.</summary>
     public KeySizes With(KeyVersion made, KeyVersion? before) => new(
         HeldBytes + SizeOf(made) + (before is null ? SizeOf(made.Key) : 0),
         LatestBytes + LatestSizeOf(made) - (before is null ? 0 : LatestSizeOf(before)));
 
-    /// <summary>The sizes before the older versions of a version are dropped.</summary>
+    /// <summary>Subtracts the sizes of a version's predecessors. Call this method before unlinking them.</summary>
     public KeySizes WithoutOlderThan(KeyVersion version)
     {
         var heldBytes = HeldBytes;
@@ -30,7 +28,7 @@ internal readonly record struct KeySizes(long HeldBytes, long LatestBytes)
         return this with { HeldBytes = heldBytes };
     }
 
-    /// <summary>The sizes after a key with its only version, a tombstone, was removed from the index.</summary>
+    /// <summary>Subtracts the size of a removed key whose only remaining version is a tombstone.</summary>
     public KeySizes Without(KeyVersion tombstone) => this with { HeldBytes = HeldBytes - SizeOf(tombstone) - SizeOf(tombstone.Key) };
 
     private static long LatestSizeOf(KeyVersion version) => version.IsLive ? SizeOf(version) + SizeOf(version.Key) : 0;

@@ -44,7 +44,6 @@ internal ref struct LiveKeys
 
     public readonly LiveKeys GetEnumerator() => this;
 
-    /// <summary>Goes to the next live key. Returns false at the end of the interval.</summary>
     public bool MoveNext()
     {
         do
@@ -92,7 +91,7 @@ internal ref struct LiveKeys
         var node = branch.Children[at].Node;
         while (node is IndexBranch inner)
         {
-            // The subtree has a wanted key, so one of its children does.
+            // The subtree contains a key to visit, so at least one of its children does too.
             at = FirstWanted(inner, 0)!.Value;
             _path[_depth++] = new Step(inner, at);
             node = inner.Children[at].Node;

@@ -2,17 +2,19 @@ using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.KeyValues.Leases;
 
-/// <summary>Answers about leases in etcd's encoding, without the header.</summary>
+/// <summary>Encodes and decodes etcd's lease responses, without the header.</summary>
 internal static class LeaseAnswers
 {
-    /// <summary>The answer to a grant, a keep-alive, or a query for the remaining time.</summary>
-    /// <param name="id">The lease.</param>
-    /// <param name="ttlSeconds">The time to live, or the remaining time.</param>
-    /// <param name="grantedTtlSeconds">The time to live, only in LeaseTimeToLiveResponse.</param>
+    /// <summary>
+    /// Encodes a LeaseGrant, LeaseKeepAlive or LeaseTimeToLive response. For LeaseTimeToLive, <paramref name="ttlSeconds"/> is the
+    /// remaining time and <paramref name="grantedTtlSeconds"/> is the original TTL.
+    /// </summary>
     public static ReadOnlyMemory<byte> Of(long id, long ttlSeconds, long grantedTtlSeconds = 0)
     {
         var payload = new byte[
-            WireWriter.NumberFieldSize((ulong)id) + WireWriter.NumberFieldSize((ulong)ttlSeconds) + WireWriter.NumberFieldSize((ulong)grantedTtlSeconds)];
+            WireWriter.NumberFieldSize((ulong)id)
+            + WireWriter.NumberFieldSize((ulong)ttlSeconds)
+            + WireWriter.NumberFieldSize((ulong)grantedTtlSeconds)];
         var writer = new WireWriter(payload);
         writer.Number(2, id);
         writer.Number(3, ttlSeconds);

@@ -6,16 +6,16 @@ internal enum LeaseChangeKind
 {
     Granted,
 
-    /// <summary>It was revoked, or has expired.</summary>
+    /// <summary>The lease was revoked or has expired.</summary>
     Removed,
 
-    /// <summary>It has expired, but its command had already deleted many keys. Another command must remove it.</summary>
+    /// <summary>The lease has expired, but the expiry command reached its key limit. A later command must remove the lease.</summary>
     Postponed,
 }
 
 internal readonly record struct LeaseChange(LeaseChangeKind Kind, long Id, long TtlSeconds);
 
-/// <summary>The changes of all leases, in the order of the commands.</summary>
-/// <param name="IsWhole">Whether the whole state was replaced. Then only the leases in <paramref name="Changes"/> exist.</param>
-/// <param name="Changes">The changes.</param>
+/// <summary>
+/// Lease changes in log order. If <paramref name="IsWhole"/> is true, the state was replaced and only the listed leases exist.
+/// </summary>
 internal sealed record LeaseChanges(bool IsWhole, ImmutableArray<LeaseChange> Changes);

@@ -4,28 +4,28 @@ namespace ActorQuorum.KeyValues.Leases;
 
 internal enum LeaseState
 {
-    /// <summary>It does not exist.</summary>
+    /// <summary>The lease does not exist.</summary>
     Unknown,
 
     Alive,
 
-    /// <summary>It has expired, and the log may already contain its removal. It cannot be renewed any more.</summary>
+    /// <summary>The lease has expired and can no longer be renewed, because its removal may already be in the log.</summary>
     Expiring,
 }
 
 /// <summary>
-/// The deadlines of all leases. Every node has one, but only the leader's runs. The time is monotonic and belongs to this node, so deadlines are
-/// never sent to another node. A renewal only moves a deadline. The queue is corrected when the old deadline is reached, so a lease costs one
-/// queue operation per time to live, however often it is renewed.
+/// Tracks the deadlines of all leases. Every node has an instance, but only the leader expires leases. Deadlines use the local monotonic
+/// clock, so they are never sent to another node. A renewal only updates the deadline, and the lease is requeued when its old deadline
+/// is reached. A lease therefore costs one queue operation per TTL, however often it is renewed.
 /// </summary>
 internal sealed class LeaseClock
 {
-    /// <summary>The queue can have this many entries of removed leases before it is rebuilt.</summary>
+    /// <summary>Removed leases leave stale entries in the queue. At least this many are tolerated before the queue is rebuilt.</summary>
     private const int MaxStale = 1000;
 
     /// <summary>
-    /// The maximum number of queue entries that one call checks. After an election, all leases with the same time to live are due together,
-    /// although most were renewed.
+    /// Bounds the work per call. After an election, the queue entries of all leases with the same TTL become due together, even if
+    /// the leases have since been renewed.
     /// </summary>
     private const int MaxEntriesPerCall = 1000;
 
@@ -56,7 +56,7 @@ internal sealed class LeaseClock
     }
 
     /// <summary>
-    /// This node becomes the leader. Each lease gets its whole time to live again, because the old leader may have renewed it until now.
+    /// Resets every lease to its full TTL. Called when this node becomes the leader, because the old leader may have just renewed them.
     /// </summary>
     public void Restart(TimeSpan now)
     {
@@ -80,7 +80,7 @@ internal sealed class LeaseClock
         return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;
     }
 
-    /// <summary>Returns expired leases, which cannot be renewed from now on. There can be more, even if the result is empty.</summary>
+    /// <summary>Marks a batch of leases as expiring and returns their ids. More may be due even if the result is empty.</summary>
     public ImmutableArray<long> TakeExpired(TimeSpan now, int limit)
     {
         if (!_queue.TryPeek(out _, out var first) || first > now) return [];
@@ -104,7 +104,7 @@ internal sealed class LeaseClock
     }
 
     /// <summary>
-    /// Ends the expiry of leases if their removal is certainly not in the log. They can be renewed again, or expire at a later call.
+    /// Makes expiring leases renewable again and requeues them. Call this method only if their removal is definitely not in the log.
     /// </summary>
     public void GiveBack(ImmutableArray<long> ids)
     {

@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Leases;
 
 /// <summary>
-/// The fields of etcd's requests for leases. The id is field 2 of a grant and field 1 of all others.
+/// The fields of etcd's lease requests. The lease id is field 2 in LeaseGrantRequest and field 1 in all other requests.
 /// </summary>
 internal struct LeaseFields : IWireFields
 {
@@ -19,7 +19,6 @@ internal struct LeaseFields : IWireFields
 
     public readonly long GrantedId => _second;
 
-    /// <summary>Reads a request. Returns null, or the reason why it cannot be read.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out LeaseFields fields)
     {
         fields = default;
@@ -42,28 +41,23 @@ internal struct LeaseFields : IWireFields
     }
 }
 
-/// <summary>Encodes commands and queries about leases. Each has etcd's own message, except for <see cref="Expire"/>.</summary>
+/// <summary>Encodes lease commands and queries. All except <see cref="Expire"/> use etcd's request messages.</summary>
 internal static class LeaseRequests
 {
-    /// <summary>A command that grants a lease: etcd's LeaseGrantRequest.</summary>
-    public static ReadOnlyMemory<byte> Grant(long id, long ttlSeconds, in Caller caller = default) => Encode(CommandKind.LeaseGrant, caller, ttlSeconds, id);
+    public static ReadOnlyMemory<byte> Grant(long id, long ttlSeconds, in Caller caller = default) =>
+        Encode(CommandKind.LeaseGrant, caller, ttlSeconds, id);
 
-    /// <summary>A command that revokes a lease: etcd's LeaseRevokeRequest.</summary>
     public static ReadOnlyMemory<byte> Revoke(long id, in Caller caller = default) => Encode(CommandKind.LeaseRevoke, caller, id);
 
-    /// <summary>A query to the leader that renews a lease: etcd's LeaseKeepAliveRequest.</summary>
     public static ReadOnlyMemory<byte> KeepAlive(long id, in Caller caller = default) => Encode(CommandKind.LeaseKeepAlive, caller, id);
 
-    /// <summary>A query to the leader for the remaining time: etcd's LeaseTimeToLiveRequest.</summary>
     public static ReadOnlyMemory<byte> TimeToLive(long id, in Caller caller = default) => Encode(CommandKind.LeaseTimeToLive, caller, id);
 
-    /// <summary>A query for the keys of a lease: etcd's LeaseTimeToLiveRequest.</summary>
     public static ReadOnlyMemory<byte> Keys(long id, in Caller caller = default) => Encode(CommandKind.LeaseKeys, caller, id, 1);
 
-    /// <summary>A query that fails if the caller may not renew a lease. The leader does not check that.</summary>
+    /// <summary>A query that fails if the caller may not renew a lease. The keep-alive itself is not checked for permissions.</summary>
     public static ReadOnlyMemory<byte> Access(long id, in Caller caller) => Encode(CommandKind.LeaseAccess, caller, id);
 
-    /// <summary>A query for all leases: etcd's LeaseLeasesRequest.</summary>
     public static ReadOnlyMemory<byte> All(in Caller caller = default) => Encode(CommandKind.Leases, caller);
 
     /// <summary>A command that removes expired leases. Field 1 contains their ids.</summary>
@@ -77,8 +71,7 @@ internal static class LeaseRequests
         return Command.Seal(buffer, CommandKind.LeasesExpired, Caller.Process);
     }
 
-    /// <summary>Reads the ids of an <see cref="Expire"/> command.</summary>
-    /// <returns>False if it is damaged.</returns>
+    /// <summary>Reads the ids of an <see cref="Expire"/> command. Returns false if the command is malformed.</summary>
     public static bool TryReadExpired(ReadOnlyMemory<byte> request, out List<long> ids)
     {
         ids = [];

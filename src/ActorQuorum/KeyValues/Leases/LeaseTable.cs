@@ -2,15 +2,12 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.KeyValues.Leases;
 
-/// <summary>A lease, and the keys that are deleted when it ends.</summary>
-/// <param name="Id">Its id. It is never zero, but can be negative.</param>
-/// <param name="TtlSeconds">How long it lasts without a keep-alive.</param>
-/// <param name="Keys">Its keys, in ascending order.</param>
+/// <summary>A lease and the keys that are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
 internal sealed record Lease(long Id, long TtlSeconds, ImmutableSortedSet<byte[]> Keys);
 
 /// <summary>
-/// The leases of a store. Tables are immutable, so a view, a snapshot and the undo of a transaction only keep a reference. Deadlines are not
-/// part of the replicated state: the leader's <see cref="LeaseClock"/> has them.
+/// The leases of a store. The table is immutable, so views, snapshots and transaction rollbacks only need to keep a reference.
+/// Deadlines are not part of the replicated state: the leader's <see cref="LeaseClock"/> tracks them.
 /// </summary>
 internal sealed class LeaseTable
 {
@@ -36,7 +33,6 @@ internal sealed class LeaseTable
         leases.ToImmutableSortedDictionary(
             lease => lease.Id, lease => new Lease(lease.Id, lease.TtlSeconds, lease.Keys.ToImmutableSortedSet(KeyOrder.Instance))));
 
-    /// <summary>Returns the lease with this id, or null.</summary>
     public Lease? Find(long id) => _leases.GetValueOrDefault(id);
 
     /// <summary>Adds a lease without keys.</summary>

@@ -6,29 +6,31 @@ using Google.Protobuf;
 namespace ActorQuorum.KeyValues.Locks;
 
 /// <summary>
-/// A client that holds a lock or waits for it, or a candidate of an election. The one whose key was created first holds the lock or leads. Each
-/// waits until the key before its own is deleted, so a release wakes one client and not all.
+/// A contender for a lock or an election. The candidate whose key was created first holds the lock or is the leader. Each of the others
+/// waits for its predecessor's key to be deleted, so a release wakes only one client.
 /// </summary>
 /// <param name="Name">The name of the lock or the election.</param>
-/// <param name="Key">The candidate's key. It is deleted when the client's lease ends.</param>
-/// <param name="CreateRevision">The revision that created the key. It rises from one holder to the next.</param>
+/// <param name="Key">The candidate's key. It is deleted when the client's lease expires or is revoked.</param>
+/// <param name="CreateRevision">The revision that created the key. It increases with each new holder.</param>
 internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRevision)
 {
     private const byte Separator = (byte)'/';
 
     /// <summary>
-    /// The key: NAME/LEASE, with the lease in hexadecimal. etcd's Go client uses the same keys, so both can compete. A number allows several
-    /// candidates with one lease.
+    /// Builds the key NAME/LEASE, with the lease id in hexadecimal. This matches etcd's Go client, so both can compete for the same
+    /// lock. A nonzero <paramref name="number"/> is appended, so that several candidates can share a lease.
     /// </summary>
     public static ByteString KeyOf(ByteString name, long lease, long number = 0)
     {
-        var last = number == 0 ? string.Create(CultureInfo.InvariantCulture, $"{lease:x}") : string.Create(CultureInfo.InvariantCulture, $"{lease:x}-{number:x}");
+        var last = number == 0
+            ? string.Create(CultureInfo.InvariantCulture, $"{lease:x}")
+            : string.Create(CultureInfo.InvariantCulture, $"{lease:x}-{number:x}");
         return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(last)]);
     }
 
     public static KeyInterval AllKeys(ByteString name) => new(Joined(name, Separator), Joined(name, Separator + 1));
 
-    /// <summary>The transaction that adds a candidate and reads its place. Nothing changes if the key exists.</summary>
+    /// <summary>The transaction that adds a candidate and reads its position in the queue. It changes nothing if the key exists.</summary>
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, 0) },
@@ -53,7 +55,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     /// <summary>Selects the key that was created first.</summary>
     public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
 
-    /// <summary>Selects this candidate's key and the one before it.</summary>
+    /// <summary>Selects the keys of this candidate and its predecessor.</summary>
     public RangeRequest Place()
     {
         var request = Select(Name, RangeRequest.Types.SortOrder.Descend, limit: 2);
@@ -61,9 +63,8 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
         return request;
     }
 
-    /// <summary>Reads the answer to <see cref="Place"/>, or the range in the answer to <see cref="Join"/>.</summary>
-    /// <param name="answer">The answer.</param>
-    /// <param name="before">The key before this candidate's; null if it is the first.</param>
+    /// <param name="answer">The response to <see cref="Place"/>, or the range in the response to <see cref="Join"/>.</param>
+    /// <param name="before">The predecessor's key, or null if this candidate is first.</param>
     /// <returns>Whether this candidate's key exists.</returns>
     public bool TryReadPlace(RangeResponse answer, out ByteString? before)
     {

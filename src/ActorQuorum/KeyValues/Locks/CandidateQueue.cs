@@ -3,19 +3,15 @@ using Google.Protobuf;
 
 namespace ActorQuorum.KeyValues.Locks;
 
-/// <summary>The clients that wait for a lock or an election. Each one watches only the key before its own.</summary>
-/// <param name="store">The store with their keys.</param>
+/// <summary>The queue of candidates for a lock or an election. Each candidate watches only its own key and its predecessor's.</summary>
 internal sealed class CandidateQueue(QuorumStore store)
 {
-    /// <summary>Adds a candidate, or finds it if it was added before.</summary>
-    /// <param name="name">The name of the lock or the election.</param>
-    /// <param name="key">The candidate's key; see <see cref="Candidate.KeyOf"/>.</param>
-    /// <param name="lease">The lease of the key.</param>
-    /// <param name="value">The value of the key.</param>
-    /// <param name="cancellationToken">Cancels only the wait. The candidate may still be added.</param>
-    public async Task<JoinedCandidate> JoinAsync(ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
+    /// <summary>Adds a candidate, or returns the existing one. If the call is cancelled, the candidate may still be added.</summary>
+    public async Task<JoinedCandidate> JoinAsync(
+        ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
     {
-        var (response, revision) = await store.CommitAsync(Candidate.Join(name, key, lease, value), cancellationToken).ConfigureAwait(false);
+        var request = Candidate.Join(name, key, lease, value);
+        var (response, revision) = await store.CommitAsync(request, cancellationToken).ConfigureAwait(false);
         return JoinedCandidate.Read(name, key, value, response, revision);
     }
 
@@ -40,7 +36,9 @@ internal sealed class CandidateQueue(QuorumStore store)
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            await (await Task.WhenAny(DeletedAsync(one, after, ended.Token), DeletedAsync(other, after, ended.Token)).ConfigureAwait(false)).ConfigureAwait(false);
+            var completed = await Task.WhenAny(DeletedAsync(one, after, ended.Token), DeletedAsync(other, after, ended.Token))
+                .ConfigureAwait(false);
+            await completed.ConfigureAwait(false);
         }
         catch (CompactedException)
         {
@@ -54,7 +52,8 @@ internal sealed class CandidateQueue(QuorumStore store)
 
     private async Task DeletedAsync(ByteString key, long after, CancellationToken cancellationToken)
     {
-        await foreach (var changes in store.WatchAsync(new KeyInterval(key.Memory, default), after + 1, cancellationToken).ConfigureAwait(false))
+        var interval = new KeyInterval(key.Memory, default);
+        await foreach (var changes in store.WatchAsync(interval, after + 1, cancellationToken).ConfigureAwait(false))
             if (changes.Changes[0].IsDelete) return;
     }
 }

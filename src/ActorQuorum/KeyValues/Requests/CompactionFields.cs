@@ -1,14 +1,13 @@
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// The fields of a CompactionRequest. The field <c>physical</c> has no effect, because compacted revisions are unreadable at once.
+/// The fields of a CompactionRequest. The <c>physical</c> field is ignored, because compacted revisions become unreadable immediately.
 /// </summary>
 internal struct CompactionFields : IWireFields
 {
     /// <summary>The oldest revision that stays readable.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>Reads a request. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
     {
         fields = default;

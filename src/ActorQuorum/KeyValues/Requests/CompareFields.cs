@@ -4,12 +4,12 @@ using ActorQuorum.KeyValues.Index;
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// The fields of a txn's Compare. Byte fields refer to the request's memory. As in etcd, a number or value counts as zero or empty if it is
-/// missing or belongs to another target. An unknown target always compares as equal, and an unknown result is always true.
+/// The fields of a txn's Compare. Byte fields are slices of the request. As in etcd, the operand counts as zero or empty if it is missing
+/// or does not match the target. An unknown target always compares as equal, and an unknown operator is always true.
 /// </summary>
 internal struct CompareFields : IWireFields
 {
-    // The fields of the union have the same order as their targets.
+    // The fields of the target_union oneof are numbered in the same order as CompareTarget.
     private const int FirstUnionField = 4;
     private const int ValueField = FirstUnionField + (int)CompareTarget.Value;
     private const int RangeEndField = 64;
@@ -47,7 +47,6 @@ internal struct CompareFields : IWireFields
 
     private readonly ReadOnlySpan<byte> Value => IsUnionOfTarget ? _value.Span : default;
 
-    /// <summary>Reads a comparison. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
     {
         fields = default;
@@ -89,8 +88,8 @@ internal struct CompareFields : IWireFields
     }
 
     /// <summary>
-    /// Whether the comparison is true for all keys of the interval. If there are none, numbers count as zero, and a comparison of values is
-    /// false.
+    /// Whether the comparison is true for every key in the interval. If there are no keys, a numeric target counts as zero and a
+    /// value comparison is false.
     /// </summary>
     public readonly bool Holds(KeyIndexRoot index)
     {

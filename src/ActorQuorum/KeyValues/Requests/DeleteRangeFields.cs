@@ -1,16 +1,15 @@
 namespace ActorQuorum.KeyValues.Requests;
 
-/// <summary>The fields of a DeleteRangeRequest. Byte fields refer to the request's memory.</summary>
+/// <summary>The fields of a DeleteRangeRequest. Byte fields are slices of the request.</summary>
 internal struct DeleteRangeFields : IWireFields
 {
     private KeyInterval _interval;
 
     public readonly KeyInterval Interval => _interval;
 
-    /// <summary>Whether the answer must contain the deleted versions.</summary>
+    /// <summary>Whether the response must contain the deleted versions.</summary>
     public bool WantsPrevious { get; private set; }
 
-    /// <summary>Reads a request. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
     {
         fields = default;

@@ -1,13 +1,11 @@
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// An answer, or a part of one. All nodes compute its size, because that can refuse a command. Its bytes are missing if nobody waits for
-/// them, or if there is no memory for them.
+/// An encoded response, or part of one. Every node computes the size, because a command is refused if its response is too large.
+/// The bytes are omitted if no caller is waiting for them or if the memory budget is exhausted.
 /// </summary>
-/// <param name="SizeBytes">The size.</param>
-/// <param name="Bytes">The bytes, or none.</param>
 internal readonly record struct EncodedAnswer(long SizeBytes, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>Whether the bytes are there.</summary>
+    /// <summary>False if only the size was computed.</summary>
     public bool IsWritten => Bytes.Length == SizeBytes;
 }

@@ -14,9 +14,7 @@ internal static class EventAnswer
 
     public static long SizeOf(KeyVersion change, KeyVersion? previous) => WireWriter.LengthFieldSize(MessageSize(change, previous));
 
-    /// <summary>Returns an event as a field of a WatchResponse.</summary>
-    /// <param name="change">The change. A deleted key has only its name and revision.</param>
-    /// <param name="previous">The version before it, or null to leave it out.</param>
+    /// <summary>Encodes an event as a field of a WatchResponse. A delete event carries only the key and the revision.</summary>
     public static byte[] Of(KeyVersion change, KeyVersion? previous)
     {
         var size = MessageSize(change, previous);

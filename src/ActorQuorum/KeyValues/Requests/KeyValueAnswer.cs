@@ -5,13 +5,13 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// Encodes the store's answers like etcd, without the header. It computes the size first, and then writes everything into one array of that
-/// size. The array counts in a memory budget until it is written. Without a budget, nobody waits for the answer, and only its size is computed.
+/// Encodes the store's responses in etcd's format, without the header. Each method computes the size first, then fills a single array,
+/// which is charged to a memory budget until it is complete. A null budget means that no caller is waiting, so only the size is computed.
 /// </summary>
 internal static class KeyValueAnswer
 {
     /// <summary>
-    /// The maximum size of an answer, on every node. An answer must fit into one array, and into a node's memory beside its state.
+    /// The maximum response size, which is the same on every node. A response must fit into one array, and into memory next to the state.
     /// </summary>
     public const int SizeLimitBytes = 512 << 20;
 
@@ -30,7 +30,6 @@ internal static class KeyValueAnswer
         return Written(payload, memory);
     }
 
-    /// <summary>The answer to a delete: the number of deleted keys, and their last versions if the client wants them.</summary>
     public static EncodedAnswer DeleteRange(int deleted, ReadOnlySpan<IndexSlot> previous, long previousSizeBytes, MemoryBudget? memory)
     {
         var size = WireWriter.NumberFieldSize((ulong)deleted) + previousSizeBytes;
@@ -64,7 +63,7 @@ internal static class KeyValueAnswer
     }
 
     /// <summary>
-    /// The answer to a range: its first <paramref name="taken"/> keys in the order of the index. Null if it would be too large.
+    /// Encodes the first <paramref name="taken"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
     public static EncodedAnswer? Range(
         KeyIndexRoot root, in RangeFields fields, int taken, int count, long sizeLimitBytes, MemoryBudget? memory)
@@ -97,7 +96,7 @@ internal static class KeyValueAnswer
         return Written(payload, memory);
     }
 
-    /// <summary>The answer to a range whose keys were collected. Null if it would be too large.</summary>
+    /// <summary>Encodes keys that have already been collected. Returns null if the response would be too large.</summary>
     public static EncodedAnswer? Range(
         ReadOnlySpan<IndexSlot> taken, bool keysOnly, bool isMore, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
@@ -127,7 +126,7 @@ internal static class KeyValueAnswer
         return Written(payload, memory);
     }
 
-    /// <summary>Allocates the array of an answer. Returns false if nobody waits for it, or if there is no memory for it.</summary>
+    /// <summary>Allocates the array for a response. Returns false if no caller is waiting or if there is not enough memory.</summary>
     public static bool TryAllocate(long sizeBytes, [NotNullWhen(true)] MemoryBudget? memory, out byte[] payload)
     {
         payload = [];
@@ -143,13 +142,13 @@ internal static class KeyValueAnswer
         }
         catch (OutOfMemoryException)
         {
-            // The keys can fill the process's memory. A missing answer must not stop the node.
+            // The store itself may have used up the process's memory. Drop the response rather than crash the node.
             memory.ReturnAnswer(sizeBytes);
             return false;
         }
     }
 
-    /// <summary>Ends the construction of an answer. The sender counts it from now on.</summary>
+    /// <summary>Releases the reservation for a finished response. From here on, the code that sends it accounts for the memory.</summary>
     public static EncodedAnswer Written(byte[] payload, MemoryBudget? memory)
     {
         memory?.ReturnAnswer(payload.Length);

@@ -1,6 +1,6 @@
 namespace ActorQuorum.KeyValues.Requests;
 
-/// <summary>The fields of a PutRequest. Byte fields refer to the request's memory.</summary>
+/// <summary>The fields of a PutRequest. Byte fields are slices of the request.</summary>
 internal struct PutFields : IWireFields
 {
     public ReadOnlyMemory<byte> Key { get; private set; }
@@ -10,19 +10,18 @@ internal struct PutFields : IWireFields
     /// <summary>The lease for the key; zero for none.</summary>
     public long Lease { get; private set; }
 
-    /// <summary>Whether the answer must contain the replaced version.</summary>
+    /// <summary>Whether the response must contain the replaced version.</summary>
     public bool WantsPrevious { get; private set; }
 
-    /// <summary>Whether the key keeps its value. The key must exist then.</summary>
+    /// <summary>Whether the key keeps its current value.</summary>
     public bool IgnoresValue { get; private set; }
 
-    /// <summary>Whether the key keeps its lease. The key must exist then.</summary>
+    /// <summary>Whether the key keeps its current lease.</summary>
     public bool IgnoresLease { get; private set; }
 
     /// <summary>Whether the key must exist.</summary>
     public readonly bool NeedsPrevious => IgnoresValue || IgnoresLease;
 
-    /// <summary>Reads a request. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out PutFields fields)
     {
         fields = default;

@@ -6,17 +6,12 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// Answers range requests at the newest revision or an older one. Keys in the order of the index are written during the scan. If they must
-/// be sorted or filtered by revision, they are collected first.
+/// Builds the responses to range requests. A plain read of the newest revision is encoded directly from the index. For historical,
+/// sorted or filtered reads, the keys are collected first.
 /// </summary>
 internal static class RangeAnswer
 {
-    /// <summary>Returns the answer, or null if it would be too large.</summary>
-    /// <param name="root">The keys.</param>
-    /// <param name="fields">The request.</param>
-    /// <param name="revision">The revision to read: the request's revision, or <see cref="KeyIndexRoot.Newest"/>.</param>
-    /// <param name="sizeLimitBytes">The maximum size of the answer.</param>
-    /// <param name="memory">The memory for the answer, or null if nobody waits for it.</param>
+    /// <summary>Returns the response, or null if it would be too large.</summary>
     public static EncodedAnswer? Of(KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
     {
         if (revision != KeyIndexRoot.Newest || !fields.IsInKeyOrder)
@@ -35,7 +30,8 @@ internal static class RangeAnswer
         return KeyValueAnswer.Range(root, fields, taken, count, sizeLimitBytes, memory);
     }
 
-    private static EncodedAnswer? Gathered(KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
+    private static EncodedAnswer? Gathered(
+        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
     {
         var found = new List<IndexSlot>();
         var count = Gather(root, fields, revision, found);
@@ -58,8 +54,8 @@ internal static class RangeAnswer
 
     private static int Gather(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
     {
-        // As in etcd, the limit applies before the sort if the request has neither an order nor revision bounds. The sort then gets one key
-        // more than the limit.
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds. One extra key is
+        // collected to detect whether there are more.
         var isLimitedFirst = fields.Limit > 0 && fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds;
         var most = fields.CountOnly ? 0 : isLimitedFirst ? Math.Min(fields.Limit, int.MaxValue - 1) + 1 : int.MaxValue;
         if (fields.Interval.IsSingle)
@@ -92,7 +88,7 @@ internal static class RangeAnswer
         || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
         || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
 
-    // Equal items are ordered by key in both directions, so that every node returns the same order.
+    // Ties are always broken by ascending key, so that every node returns the same order.
     private sealed class SlotOrder(SortTarget target, bool isDescending) : IComparer<IndexSlot>
     {
         public int Compare(IndexSlot left, IndexSlot right)

@@ -1,42 +1,37 @@
 namespace ActorQuorum.KeyValues.Requests;
 
-/// <summary>The sort order of a range. The numbers are etcd's.</summary>
+/// <summary>The sort order of a range. The values match etcd's.</summary>
 internal enum SortOrder
 {
     None = 0,
 
-    /// <summary>The smallest first.</summary>
     Ascending = 1,
 
-    /// <summary>The largest first.</summary>
     Descending = 2,
 }
 
-/// <summary>The property that a range is sorted by. The numbers are etcd's.</summary>
+/// <summary>The property that a range is sorted by. The values match etcd's.</summary>
 internal enum SortTarget
 {
     Key = 0,
 
     Version = 1,
 
-    /// <summary>By the revision of creation.</summary>
     Create = 2,
 
-    /// <summary>By the revision of the latest change.</summary>
     Mod = 3,
 
-    /// <summary>By value, byte by byte.</summary>
     Value = 4,
 }
 
-/// <summary>The fields of a RangeRequest. Byte fields refer to the request's memory.</summary>
+/// <summary>The fields of a RangeRequest. Byte fields are slices of the request.</summary>
 internal struct RangeFields : IWireFields
 {
     private KeyInterval _interval;
 
     public readonly KeyInterval Interval => _interval;
 
-    /// <summary>The maximum number of keys in the answer; zero or less for all.</summary>
+    /// <summary>The maximum number of keys to return; zero or less for all.</summary>
     public long Limit { get; private set; }
 
     /// <summary>The revision to read at; zero or less for the newest.</summary>
@@ -46,7 +41,7 @@ internal struct RangeFields : IWireFields
 
     public SortTarget SortTarget { get; private set; }
 
-    /// <summary>Whether the client accepts this node's own state, which can be outdated.</summary>
+    /// <summary>Whether the client accepts a possibly stale read from this node's local state.</summary>
     public bool IsSerializable { get; private set; }
 
     public bool KeysOnly { get; private set; }
@@ -68,10 +63,9 @@ internal struct RangeFields : IWireFields
     public readonly bool HasRevisionBounds =>
         MinModRevision != 0 || MaxModRevision != 0 || MinCreateRevision != 0 || MaxCreateRevision != 0;
 
-    /// <summary>Whether keys are neither sorted nor filtered, so that they come in the order of the index.</summary>
+    /// <summary>Whether the keys can be returned straight from the index, without sorting or filtering.</summary>
     public readonly bool IsInKeyOrder => SortOrder == SortOrder.None && SortTarget == SortTarget.Key && !HasRevisionBounds;
 
-    /// <summary>Reads a request. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out RangeFields fields)
     {
         fields = default;

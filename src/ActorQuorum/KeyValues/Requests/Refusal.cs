@@ -1,11 +1,9 @@
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// The reason why a request is refused: a gRPC code and etcd's text. All nodes return the same one, and so does the server if it checks the
-/// request first.
+/// The reason why a request is refused, as the gRPC code and message that etcd clients expect. A request gets the same refusal on every
+/// node, and from the server if the server validates it first. Methods that return a nullable refusal return null on success.
 /// </summary>
-/// <param name="Code">The gRPC code that etcd's clients expect.</param>
-/// <param name="Error">The text of the error.</param>
 internal sealed record Refusal(int Code, string Error)
 {
     private const int InvalidArgument = 3;
@@ -22,20 +20,19 @@ internal sealed record Refusal(int Code, string Error)
     /// <summary>The lease does not exist or has expired.</summary>
     public static Refusal NoSuchLease { get; } = new(NotFound, "etcdserver: requested lease not found");
 
-    /// <summary>The client chose an id that another lease has.</summary>
     public static Refusal LeaseExists { get; } = new(FailedPrecondition, "etcdserver: lease already exists");
 
     /// <summary>The time to live is longer than <see cref="Leases.LeaseTable.MaxTtlSeconds"/>.</summary>
     public static Refusal LeaseTooLong { get; } = new(OutOfRange, "etcdserver: too large lease TTL");
 
-    /// <summary>A put must keep the key's value, but has a new value.</summary>
+    /// <summary>A put sets <c>ignore_value</c> but also specifies a value.</summary>
     public static Refusal ValueGiven { get; } = new(InvalidArgument, "etcdserver: value is provided");
 
-    /// <summary>A put must keep the key's lease, but has a new lease.</summary>
+    /// <summary>A put sets <c>ignore_lease</c> but also specifies a lease.</summary>
     public static Refusal LeaseGiven { get; } = new(InvalidArgument, "etcdserver: lease is provided");
 
     /// <summary>
-    /// A put must keep the value or lease of a key that does not exist. etcd also uses this error for an empty operation in a txn.
+    /// A put sets <c>ignore_value</c> or <c>ignore_lease</c> for a missing key. etcd also uses this error for an empty txn operation.
     /// </summary>
     public static Refusal NoSuchKey { get; } = new(InvalidArgument, "etcdserver: key not found");
 
@@ -52,28 +49,26 @@ internal sealed record Refusal(int Code, string Error)
     /// <summary>A txn puts a key twice, or puts and deletes it.</summary>
     public static Refusal DuplicateKey { get; } = new(InvalidArgument, "etcdserver: duplicate key given in txn request");
 
-    /// <summary>The bytes are not a valid message of the expected kind.</summary>
     public static Refusal NotAMessage { get; } =
         new(Internal, "grpc: error unmarshalling request: the bytes are not a valid message of this kind");
 
-    /// <summary>The answer would exceed the size limit.</summary>
     public static Refusal AnswerTooLarge { get; } = new(
         ResourceExhausted,
         $"etcdserver: the answer exceeds {KeyValueAnswer.SizeLimitBytes >> 20} MiB; ask for fewer keys at a time, or without values");
 
-    /// <summary>A query would need more memory than clients can use now.</summary>
+    /// <summary>The response to a query does not currently fit into the client memory budget.</summary>
     public static Refusal NoMemory { get; } = new(
         ResourceExhausted,
-        "actorquorum: there is no memory for the answer now (limits.client-memory); ask for fewer keys at a time, or repeat the request later");
+        "actorquorum: there is no memory for the answer now (limits.client-memory); "
+        + "ask for fewer keys at a time, or retry the request later");
 
     /// <summary>
-    /// The answer of an applied command would need more memory than clients can use now. Clients must not mistake this for a refusal.
+    /// The command was applied, but its response does not fit into the client memory budget. Clients must not assume that it failed.
     /// </summary>
     public static Refusal AnswerLost { get; } = new(
         Unavailable,
         "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead");
 
-    /// <summary>A command or query of a kind or format that this version does not know.</summary>
     public static Refusal UnknownCommand { get; } =
         new(NotImplemented, "actorquorum: this version does not know the kind of the command");
 

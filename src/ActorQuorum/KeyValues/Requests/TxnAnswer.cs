@@ -4,8 +4,8 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// The answer to a txn: a TxnResponse without its header. The answers to its operations do have headers. As in etcd, each one has the
-/// store's revision after the operation. The header of a nested txn is empty.
+/// Builds a TxnResponse without its header. As in etcd, the response to each operation has its own header, which contains the store's
+/// revision after that operation. The header of a nested txn is empty.
 /// </summary>
 internal sealed class TxnAnswer(bool isSuccess)
 {
@@ -23,14 +23,13 @@ internal sealed class TxnAnswer(bool isSuccess)
         Add(new Part(kind, revision, answer, null));
     }
 
-    /// <summary>Adds the answer of a nested txn. It must be complete.</summary>
+    /// <summary>Adds the response of a nested txn, which must not be modified afterwards.</summary>
     public void Add(TxnAnswer nested)
     {
         _isWritten &= nested._isWritten;
         Add(new Part(TxnOperationKind.Txn, 0, default, nested));
     }
 
-    /// <summary>The answer in etcd's encoding.</summary>
     public EncodedAnswer Encode(MemoryBudget? memory)
     {
         if (!_isWritten || !KeyValueAnswer.TryAllocate(_sizeBytes, memory, out var payload))

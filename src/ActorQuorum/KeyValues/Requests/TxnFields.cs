@@ -3,12 +3,12 @@ using ActorQuorum.KeyValues.Transactions;
 
 namespace ActorQuorum.KeyValues.Requests;
 
-/// <summary>A TxnRequest that was read and checked. Byte fields refer to the request's memory.</summary>
+/// <summary>A parsed and validated TxnRequest. Byte fields are slices of the request.</summary>
 internal sealed class TxnFields
 {
     /// <summary>
-    /// The maximum number of comparisons, and of operations in each branch. A nested txn can only use what the txn around it leaves of the
-    /// limit. So this also limits the depth.
+    /// The maximum number of comparisons, and of operations in each branch. A nested txn gets only the part of the limit that its
+    /// parent has not used, so this also bounds the nesting depth.
     /// </summary>
     public const int OperationLimit = 128;
 
@@ -18,7 +18,6 @@ internal sealed class TxnFields
     private Refusal? _compareRefusal;
     private int _compareCount;
 
-    /// <summary>The comparisons. They decide which branch runs.</summary>
     public ReadOnlySpan<CompareFields> Compares => CollectionsMarshal.AsSpan(_compares);
 
     /// <summary>The branch that runs if all comparisons are true.</summary>
@@ -27,16 +26,15 @@ internal sealed class TxnFields
     /// <summary>The branch that runs otherwise.</summary>
     public ReadOnlySpan<TxnOperation> Failure => CollectionsMarshal.AsSpan(_failure);
 
-    /// <summary>Whether both branches only read. Such a txn needs no log entry.</summary>
+    /// <summary>Whether both branches only read. A read-only txn needs no log entry.</summary>
     public bool WritesNothing => OnlyReads(Success) && OnlyReads(Failure);
 
     /// <summary>
-    /// Whether the client accepts this node's own state, which can be outdated. That is so if there are ranges and all of them accept it. A
-    /// txn with only comparisons cannot say so, and reads the latest state.
+    /// Whether the txn may read this node's possibly stale state, which requires every operation to be a serializable range. A txn that
+    /// contains only comparisons has no way to opt in, so it is linearizable.
     /// </summary>
     public bool IsSerializable => Success.Length + Failure.Length > 0 && AreSerializable(Success) && AreSerializable(Failure);
 
-    /// <summary>Reads a request. Returns null, or the reason why it is invalid.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out TxnFields fields)
     {
         if (!Parse(request, OperationLimit, out fields))
@@ -50,7 +48,7 @@ internal sealed class TxnFields
 
     public ReadOnlySpan<TxnOperation> Branch(bool isSuccess) => isSuccess ? Success : Failure;
 
-    /// <summary>Reads a request without checking its content. Returns false if the bytes are not a valid message.</summary>
+    /// <summary>Parses a request without validating it. Returns false if the message is malformed.</summary>
     internal static bool Parse(ReadOnlyMemory<byte> request, int depthLeft, out TxnFields fields)
     {
         fields = new TxnFields();
@@ -87,7 +85,7 @@ internal sealed class TxnFields
     {
         operations ??= new List<TxnOperation>(1);
 
-        // One operation over the limit is enough to refuse the txn, so the others need no memory.
+        // The txn already exceeds the limit and will be refused, so do not store the remaining operations.
         if (operations.Count > OperationLimit)
         {
             return true;
@@ -151,7 +149,7 @@ internal sealed class TxnFields
         return refusal != Refusal.NotAMessage;
     }
 
-    // The checks have etcd's order, because a request can have several errors.
+    // Check in the same order as etcd, so that a request with several problems gets the same error.
     private Refusal? Check(int limit)
     {
         var count = Math.Max(_compareCount, Math.Max(Success.Length, Failure.Length));

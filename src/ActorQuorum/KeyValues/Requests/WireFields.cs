@@ -3,9 +3,7 @@ namespace ActorQuorum.KeyValues.Requests;
 /// <summary>The fields of one kind of message. They are read without copying the message.</summary>
 internal interface IWireFields
 {
-    /// <summary>Reads the current field of <paramref name="reader"/>. Returns false if this kind of message does not have it.</summary>
-    /// <param name="reader">The reader of <paramref name="message"/>.</param>
-    /// <param name="message">The message's memory. Byte fields refer to it.</param>
+    /// <summary>Reads the current field. Returns false if it is unknown. Byte fields are slices of <paramref name="message"/>.</summary>
     bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message);
 }
 

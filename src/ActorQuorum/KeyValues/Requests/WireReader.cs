@@ -1,9 +1,9 @@
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// Reads protobuf fields in place. The generated parsers copy every byte field. With this reader, the value of a put is copied from the
-/// network once, and the log and the store share it. Invalid bytes do not throw. They set <see cref="IsDamaged"/>, and all later reads
-/// return nothing.
+/// Reads protobuf fields in place, unlike the generated parsers, which copy every byte field. The value of a put is therefore copied
+/// only once, from the network, and then shared by the log and the store. Malformed input does not throw: it sets
+/// <see cref="IsDamaged"/>, and no more fields are returned.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
@@ -22,8 +22,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public static uint TagOf(int field, WireType type) => ((uint)field << 3) | (uint)type;
 
     /// <summary>
-    /// Whether a message has more fields than <paramref name="most"/>. If a field of a oneof occurs again, the generated parsers copy what it
-    /// had before. A request of 1 MB could make them copy more than 100 GB.
+    /// Whether a message has more than <paramref name="most"/> fields. Each time a oneof field is repeated, the generated parsers copy
+    /// its previous content, so a crafted 1 MB request could make them copy more than 100 GB.
     /// </summary>
     public static bool HasMoreFields(ReadOnlySpan<byte> message, int most)
     {
@@ -39,7 +39,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return false;
     }
 
-    /// <summary>Goes to the next field. Returns false at the end, or if the message is damaged.</summary>
+    /// <summary>Advances to the next field. Returns false at the end, or if the message is malformed.</summary>
     public bool Next()
     {
         if (IsDamaged || _position == _bytes.Length)
@@ -56,7 +56,6 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return !IsDamaged;
     }
 
-    /// <summary>Reads a varint field's value.</summary>
     public ulong Varint()
     {
         ulong value = 0;
@@ -74,13 +73,11 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return 0;
     }
 
-    /// <summary>Reads an int64 field's value.</summary>
     public long Number() => unchecked((long)Varint());
 
-    /// <summary>Reads a bool field's value.</summary>
     public bool Bool() => Varint() != 0;
 
-    /// <summary>Reads a bytes field as a part of <paramref name="message"/>, which must be the memory of this reader.</summary>
+    /// <summary>Reads a bytes field as a slice of <paramref name="message"/>, which must be the buffer that is being read.</summary>
     public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> message)
     {
         var length = (int)(uint)Varint();
@@ -154,19 +151,16 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 /// <summary>The encoding of a protobuf field's value.</summary>
 internal enum WireType
 {
-    /// <summary>Seven bits per byte.</summary>
     Varint = 0,
 
-    /// <summary>Eight bytes.</summary>
     Fixed64 = 1,
 
-    /// <summary>A length, followed by as many bytes.</summary>
+    /// <summary>A length-delimited value.</summary>
     Length = 2,
 
     StartGroup = 3,
 
     EndGroup = 4,
 
-    /// <summary>Four bytes.</summary>
     Fixed32 = 5,
 }

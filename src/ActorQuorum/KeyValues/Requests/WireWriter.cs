@@ -2,20 +2,19 @@ using System.Numerics;
 
 namespace ActorQuorum.KeyValues.Requests;
 
-/// <summary>Writes protobuf fields into memory of the right size. As in proto3, zeros and empty byte fields are omitted.</summary>
+/// <summary>Writes protobuf fields into a presized buffer. As in proto3, zeros and empty byte fields are omitted.</summary>
 internal ref struct WireWriter(Span<byte> into)
 {
     private readonly Span<byte> _into = into;
 
-    /// <summary>How many bytes were written.</summary>
     public int Position { get; private set; }
 
     public static int VarintSize(ulong value) => (BitOperations.Log2(value | 1) * 9 + 73) / 64;
 
-    /// <summary>The size of a number field. The field's own number must be below 16.</summary>
+    /// <summary>The size of a varint field. Assumes a one-byte tag, so the field number must be below 16.</summary>
     public static int NumberFieldSize(ulong value) => value == 0 ? 0 : 1 + VarintSize(value);
 
-    /// <summary>The size of a field with a length, which can be zero. The field's own number must be below 16.</summary>
+    /// <summary>The size of a length-delimited field, even if it is empty. The field number must be below 16.</summary>
     public static long LengthFieldSize(long length) => 1 + VarintSize((ulong)length) + length;
 
     public void Number(int field, ulong value)

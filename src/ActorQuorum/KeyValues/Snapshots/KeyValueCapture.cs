@@ -6,8 +6,8 @@ using ActorQuorum.Snapshots;
 namespace ActorQuorum.KeyValues.Snapshots;
 
 /// <summary>
-/// Writes the readable state of the store to a snapshot (docs/storage.md, "The key-value store's state"). It writes one key after the
-/// other, each with its versions from new to old. Compacted versions are omitted, even if they are still in memory.
+/// Writes the readable state of the store to a snapshot (docs/storage.md, "The key-value store's state"). Each key is followed by its
+/// versions, newest first. Compacted versions are omitted, even if they are still in memory.
 /// </summary>
 /// <param name="view">The state to write. The store drops none of it until this object is disposed.</param>
 /// <param name="released">Called once on any thread, when this object is disposed.</param>

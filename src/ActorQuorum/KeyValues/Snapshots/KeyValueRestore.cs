@@ -17,10 +17,6 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     private long _revision;
     private long _compacted;
 
-    /// <summary>The header of a state.</summary>
-    /// <param name="Revision">The store's revision.</param>
-    /// <param name="Compacted">The compacted revision.</param>
-    /// <param name="Live">How many keys are live.</param>
     public readonly record struct Head(long Revision, long Compacted, long Live);
 
     public static Head ReadHead(ISnapshotSource source)
@@ -29,7 +25,9 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         source.Read(format);
         if (format[0] != KeyValueCapture.Format)
         {
-            throw source.Damaged($"the state has format {format[0]}, but this release only reads format {KeyValueCapture.Format}; a newer version may have written it");
+            throw source.Damaged(
+                $"the state has format {format[0]}, but this release only reads format {KeyValueCapture.Format}; "
+                + "a newer version may have written it");
         }
 
         var head = new Head(source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
@@ -67,11 +65,12 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         var leases = ReadLeases(source);
         _auth = AuthState.ReadFrom(source);
         _alarms = AlarmSet.ReadFrom(source);
-        _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, new KeyHistory(InOrderOfRevisions(), _revision, _compacted), leases);
+        var history = new KeyHistory(InOrderOfRevisions(), _revision, _compacted);
+        _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
 
-    public void Install() =>
-        store.Become(_index ?? throw new InvalidOperationException("Read a snapshot before installing it."), _revision, _compacted, _auth, _alarms);
+    public void Install() => store.Become(
+        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."), _revision, _compacted, _auth, _alarms);
 
     private LeaseTable ReadLeases(ISnapshotSource source)
     {
@@ -103,7 +102,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 
             newer?.RestorePast(version);
 
-            // The history does not need versions below the compacted revision, because nothing older is left that a compaction could drop.
+            // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
             // If a key has several versions in one revision, only the newest counts.
             if (revision >= _compacted && revision != newer?.ModRevision)
             {
@@ -124,7 +123,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         var isTombstone = version == 0;
         if (isTombstone ? created != 0 || lease != 0 || value.Length > 0 : created == 0 || created > revision)
         {
-            throw source.Damaged($"a version of revision {revision} has create revision {created}, version {version} and {value.Length} bytes");
+            throw source.Damaged(
+                $"a version of revision {revision} has create revision {created}, version {version} and {value.Length} bytes");
         }
 
         return KeyVersion.Restored(key, revision, created, version, value, lease);

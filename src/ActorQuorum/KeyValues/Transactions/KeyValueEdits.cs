@@ -5,11 +5,11 @@ using ActorQuorum.Runtime;
 
 namespace ActorQuorum.KeyValues.Transactions;
 
-/// <summary>Applies checked writes at a given revision, and creates their answers.</summary>
+/// <summary>Applies validated writes at a given revision and builds their responses.</summary>
 internal static class KeyValueEdits
 {
-    // The largest size of a command without its value: prefix, tags, lengths and flags. A larger array is a network frame or a log segment,
-    // which must not stay in memory as long as the value.
+    // A value shares its array only if the array holds at most this many other bytes (prefix, key, tags and lengths). A larger array
+    // is likely a network frame or a log segment, which the value must not keep alive.
     private const int SharedSlackBytes = 512;
 
     /// <summary>Puts a key. Returns null and changes nothing if the put keeps the value or lease of a key that does not exist.</summary>
@@ -33,7 +33,7 @@ internal static class KeyValueEdits
             : default(EncodedAnswer);
     }
 
-    /// <summary>Deletes a range. Returns null and changes nothing if the answer would be too large.</summary>
+    /// <summary>Deletes a range. Returns null and changes nothing if the response would be too large.</summary>
     public static EncodedAnswer? DeleteRange(
         KeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
     {
@@ -52,8 +52,8 @@ internal static class KeyValueEdits
         return answer;
     }
 
-    /// <summary>Finds the keys that a request deletes, because the tree must not change during a scan.</summary>
-    /// <returns>The answer to the request, or null if it would be too large.</returns>
+    /// <summary>Collects the keys to delete up front, because the tree must not change during a scan.</summary>
+    /// <returns>The response, or null if it would be too large.</returns>
     public static EncodedAnswer? FindDeleted(
         KeyIndexRoot index, in DeleteRangeFields fields, long answerLimitBytes, MemoryBudget? memory, out List<IndexSlot> deleted)
     {

@@ -1,10 +1,10 @@
 using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Transactions;
 
-/// <summary>The kind of an operation in a txn. The numbers are the fields of etcd's RequestOp and ResponseOp.</summary>
+/// <summary>The kind of a txn operation. The values are the field numbers in etcd's RequestOp and ResponseOp.</summary>
 internal enum TxnOperationKind
 {
-    /// <summary>Nothing: the client left it empty.</summary>
+    /// <summary>The client sent an empty operation.</summary>
     None = 0,
 
     Range = 1,
@@ -13,7 +13,6 @@ internal enum TxnOperationKind
 
     DeleteRange = 3,
 
-    /// <summary>Executes a nested txn.</summary>
     Txn = 4,
 }
 
@@ -21,16 +20,15 @@ internal readonly struct TxnOperation
 {
     public TxnOperationKind Kind { get; private init; }
 
-    /// <summary>The operation's own message, a part of the request's memory.</summary>
+    /// <summary>The operation's message, as a slice of the txn request.</summary>
     public ReadOnlyMemory<byte> Request { get; private init; }
 
-    /// <summary>The nested txn, or null.</summary>
     public TxnFields? Nested { get; private init; }
 
     /// <summary>The reason why the operation is invalid, or null.</summary>
     public Refusal? Refusal { get; private init; }
 
-    /// <summary>Whether the answer contains keys. Its size then depends on the content of the store.</summary>
+    /// <summary>Whether the response contains keys, so that its size depends on the content of the store.</summary>
     public bool WantsKeys { get; private init; }
 
     /// <summary>
@@ -39,15 +37,12 @@ internal readonly struct TxnOperation
     /// </summary>
     public bool DependsOnState { get; private init; }
 
-    /// <summary>Whether the operation is a read that accepts this node's own state, which can be outdated.</summary>
+    /// <summary>Whether the operation is a read that accepts this node's possibly stale state.</summary>
     public bool IsSerializable { get; private init; }
 
     public TxnFields Inner => Nested ?? throw new InvalidOperationException("This operation is not a txn.");
 
-    /// <summary>Reads an operation. Returns false if the bytes are invalid.</summary>
-    /// <param name="message">The RequestOp.</param>
-    /// <param name="depthLeft">The number of further levels that nested txns may have.</param>
-    /// <param name="operation">The operation.</param>
+    /// <summary>Parses a RequestOp with up to <paramref name="depthLeft"/> levels of nesting. Returns false if it is malformed.</summary>
     public static bool TryRead(ReadOnlyMemory<byte> message, int depthLeft, out TxnOperation operation)
     {
         operation = new TxnOperation { Refusal = Refusal.NoSuchKey };
@@ -56,7 +51,7 @@ internal readonly struct TxnOperation
         {
             switch (reader.Tag)
             {
-                // A message has one of these fields. If a client sends several, the last one counts, but all must be valid.
+                // These fields form a oneof. If a client sends several, the last one wins, but all must be well-formed.
                 case 1 << 3 | (uint)WireType.Length:
                 case 2 << 3 | (uint)WireType.Length:
                 case 3 << 3 | (uint)WireType.Length:
@@ -104,8 +99,8 @@ internal readonly struct TxnOperation
                 refusal = TxnFields.Parse(request, depthLeft - 1, out nested) ? null : Refusal.NotAMessage;
                 break;
             default:
-                // The txn is nested too deeply. The txn around it may not have operations at this depth, so it is refused, and this one is
-                // not read.
+                // The txn is nested too deeply. There is no need to parse it: the enclosing txns exceed the operation limit, so the
+                // request will be refused.
                 break;
         }
 

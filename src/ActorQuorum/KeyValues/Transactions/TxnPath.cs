@@ -3,8 +3,8 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Transactions;
 
 /// <summary>
-/// The branches that a txn and its nested txns take. As in etcd, they are chosen before the first write. So the comparisons of a nested txn
-/// see the store as it was before the outermost txn.
+/// The branches that a txn and its nested txns take. As in etcd, they are chosen before the first write, so the comparisons of a nested
+/// txn see the store as it was before the outermost txn.
 /// </summary>
 internal sealed class TxnPath
 {
@@ -22,25 +22,20 @@ internal sealed class TxnPath
     public long OldestRead { get; private set; } = KeyIndexRoot.Newest;
 
     /// <summary>
-    /// Whether the txn can fail after a write: its answer can become too large, or it can delete a key whose value or lease a later put
-    /// keeps.
+    /// Whether the txn can fail after it has written. This happens if the response grows too large, or if a put tries to keep the value
+    /// or lease of a key that the txn has deleted.
     /// </summary>
     public bool MayFail => _writes && _dependsOnWrites;
 
     /// <summary>
     /// Evaluates the comparisons, and checks the operations that depend on the state. Returns null if the path can be executed.
     /// </summary>
-    /// <param name="txn">The txn.</param>
-    /// <param name="index">The keys before it.</param>
-    /// <param name="revision">The store's revision before it.</param>
-    /// <param name="compacted">The compacted revision.</param>
-    /// <param name="path">The branches.</param>
     public static Refusal? Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted, out TxnPath path)
     {
         path = new TxnPath();
         path.Choose(txn, index, revision, compacted);
 
-        // As in etcd, the errors of puts come before the errors of ranges.
+        // As in etcd, put errors take precedence over range errors.
         return path._putRefusal ?? path._rangeRefusal;
     }
 
@@ -90,7 +85,7 @@ internal sealed class TxnPath
         OldestRead = range.Revision > 0 ? Math.Min(OldestRead, range.Revision) : OldestRead;
         return range.Revision > revision ? Refusal.FutureRevision
 
-            // As in etcd, a negative revision means the newest one only outside of a txn. Within a txn, it is an ordinary low revision.
+            // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
             : range.Revision < compacted ? Refusal.Compacted
             : null;
     }

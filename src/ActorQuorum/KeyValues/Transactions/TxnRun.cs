@@ -3,7 +3,7 @@ using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
 namespace ActorQuorum.KeyValues.Transactions;
 
-/// <summary>Executes a txn whose path is chosen. All writes get the same new revision, and a range sees the writes before it.</summary>
+/// <summary>Executes a txn along its chosen path. All writes share one new revision, and a range sees the txn's earlier writes.</summary>
 internal sealed class TxnRun : IDisposable
 {
     private readonly KeyIndex? _editor;
@@ -26,7 +26,6 @@ internal sealed class TxnRun : IDisposable
         _bytesLeft = answerLimitBytes;
     }
 
-    /// <summary>The reason for a failure, or null.</summary>
     public Refusal? Refusal { get; private set; }
 
     public bool HasChanged { get; private set; }
@@ -75,14 +74,14 @@ internal sealed class TxnRun : IDisposable
         return answer;
     }
 
-    /// <summary>Returns the memory of the parts of the answer. The whole answer must be encoded before.</summary>
+    /// <summary>Releases the memory reserved for the partial responses. Encode the full response first.</summary>
     public void Dispose()
     {
         _memory?.Return(_takenBytes);
         _takenBytes = 0;
     }
 
-    /// <summary>Counts a part of the answer. Without memory for it, the rest of the txn computes only sizes.</summary>
+    /// <summary>Charges a partial response to the memory budget. If it does not fit, the rest of the txn computes only sizes.</summary>
     private EncodedAnswer Hold(EncodedAnswer part)
     {
         if (_partMemory is null || part.SizeBytes == 0) return part;
@@ -115,13 +114,13 @@ internal sealed class TxnRun : IDisposable
                 return DeleteRange(delete);
 
             default:
-                throw new InvalidOperationException($"A checked txn cannot have an operation of kind {operation.Kind}.");
+                throw new InvalidOperationException($"Unexpected operation kind {operation.Kind} in a validated transaction.");
         }
     }
 
     private EncodedAnswer? Range(in RangeFields range)
     {
-        // After the txn's first write, the revision before the txn is an old one.
+        // Once the txn has written, a read at the txn's starting revision is a historical read.
         var at = range.Revision <= 0 || range.Revision == CurrentRevision ? KeyIndexRoot.Newest : range.Revision;
         var payload = RangeAnswer.Of(Index, range, at, _bytesLeft, _partMemory);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
@@ -132,7 +131,7 @@ internal sealed class TxnRun : IDisposable
     {
         var payload = KeyValueEdits.Put(Editor, put, NewRevision, _partMemory);
 
-        // The key existed before the txn, but the txn has deleted it. etcd crashes in this case.
+        // The put fails only if it keeps the value or lease of a key that this txn has deleted. etcd crashes in that case.
         Refusal = payload is null ? Refusal.NoSuchKey : null;
         HasChanged |= payload is not null;
         return payload;

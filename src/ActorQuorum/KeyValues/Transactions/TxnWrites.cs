@@ -3,18 +3,18 @@ namespace ActorQuorum.KeyValues.Transactions;
 
 /// <summary>
 /// The keys that a txn's branch can write, whichever branches its nested txns take. A txn must not put a key twice, or put and delete it.
-/// As in etcd, two cases are not detected. The first is a nested delete after a nested put of the same key. The second is a put together
-/// with a delete whose range_end is not greater than its key, such as the range_end that means "all keys from here on".
+/// As in etcd, two conflicts go undetected: a nested delete that follows a nested put of the same key, and a put that overlaps an
+/// open-ended delete (whose range_end is a zero byte).
 /// </summary>
 internal sealed class TxnWrites
 {
     private readonly HashSet<ReadOnlyMemory<byte>> _puts = new(KeyEquality.Instance);
     private KeySpans _deletes = KeySpans.None;
 
-    /// <summary>Whether two writes of a branch contradict each other.</summary>
+    /// <summary>Whether two writes in a branch conflict.</summary>
     public static bool Overlap(ReadOnlySpan<TxnOperation> operations)
     {
-        // Most branches have one write and nothing to compare it with.
+        // Fast path: most branches have a single operation, which cannot conflict.
         var isAlone = operations.Length == 0 || (operations.Length == 1 && operations[0].Nested is null);
         return !isAlone && Gather(operations) is null;
     }

@@ -10,7 +10,7 @@ internal enum WatchState
     /// <summary>There may be more to read.</summary>
     Behind,
 
-    /// <summary>Changes that were not read yet were compacted. The watch cannot continue.</summary>
+    /// <summary>Unread changes have been compacted. The watch cannot continue.</summary>
     Compacted,
 
     /// <summary>The node has stopped, or the watch was closed.</summary>
@@ -18,8 +18,8 @@ internal enum WatchState
 }
 
 /// <summary>
-/// Finds the changes in a range of keys. It remembers only the next revision and stores no changes, so a slow reader needs no memory. One
-/// caller at a time reads until the watch is up to date, then calls <see cref="TryWait"/>, and reads again when <see cref="Woken"/> is called.
+/// Reads the changes to a range of keys. A watch stores only the next revision and buffers nothing, so a slow reader costs no memory.
+/// A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads again when <see cref="Woken"/> fires.
 /// </summary>
 internal sealed class Watch : IDisposable
 {
@@ -27,7 +27,6 @@ internal sealed class Watch : IDisposable
     private readonly WatchHub _hub;
     private readonly bool _wasCompacted;
 
-    /// <summary>Creates a watch. Only the hub does this.</summary>
     internal Watch(WatchHub hub, WatchOptions options, long next)
     {
         (_hub, Options, Next) = (hub, options, next);
@@ -44,7 +43,7 @@ internal sealed class Watch : IDisposable
     /// <summary>Called on any thread when there is something to read after <see cref="TryWait"/>. It must not block.</summary>
     public required Action Woken { get; init; }
 
-    /// <summary>Whether it waits for changes. The hub owns this and the next two properties.</summary>
+    /// <summary>Only the hub may modify this property, <see cref="Group"/> and <see cref="Place"/>.</summary>
     internal bool IsWaiting { get; set; }
 
     internal WatchGroup? Group { get; set; }
@@ -52,12 +51,9 @@ internal sealed class Watch : IDisposable
     internal int Place { get; set; }
 
     /// <summary>
-    /// Adds the next changes to a list, in the order of revisions and, within a revision, of keys. It adds whole revisions, so the limits can be
-    /// exceeded.
+    /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
+    /// so the result can exceed both limits.
     /// </summary>
-    /// <param name="changes">The list. A deleted key is a tombstone.</param>
-    /// <param name="maxChanges">The number of changes after which no further revision is added.</param>
-    /// <param name="maxBytes">The size of the changes after which no further revision is added.</param>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes)
     {
         if (_hub.IsOver || Group is null) return WatchState.Over;
@@ -86,7 +82,7 @@ internal sealed class Watch : IDisposable
             sizeBytes += version.Key.Length + version.Value.Length;
         }
 
-        // Versions may have been dropped while this was reading.
+        // A concurrent compaction may have dropped versions during the read.
         if (history.Oldest > start)
         {
             changes.RemoveRange(before, changes.Count - before);
@@ -101,11 +97,11 @@ internal sealed class Watch : IDisposable
     public KeyVersion? PreviousOf(KeyVersion change) => change.ModRevision > _hub.Source.History.Oldest ? change.Previous : null;
 
     /// <summary>
-    /// Waits for the next change. If the result is false, there may already be one: read again. Otherwise do not read before
-    /// <see cref="Woken"/> is called.
+    /// Registers for the next change. If this method returns true, do not read until <see cref="Woken"/> is called. If it returns
+    /// false, a change may already be available, so read again.
     /// </summary>
     public bool TryWait() => _hub.TryWait(this);
 
-    /// <summary>Ends the watch. <see cref="Woken"/> may still be called once.</summary>
+    /// <summary>Closes the watch. <see cref="Woken"/> may still be called once.</summary>
     public void Dispose() => _hub.Close(this);
 }

@@ -12,8 +12,8 @@ internal sealed class WatchGroup(KeyInterval keys)
 }
 
 /// <summary>
-/// Finds the watches of a key. Single keys, prefixes and equal ranges are found by hash, so thousands of such watches cost as much as one.
-/// Only different ranges that are not prefixes are compared one by one.
+/// Finds the watches that match a key. Watches on the same interval share a group. Single keys and prefixes are looked up by hash, so
+/// the cost does not grow with their number. Only the remaining ranges are scanned linearly.
 /// </summary>
 internal sealed class WatchGroups
 {
@@ -52,7 +52,7 @@ internal sealed class WatchGroups
         if (groups == _ofPrefixes && --_prefixLengths[name.Start.Length] == 0) _prefixLengths.Remove(name.Start.Length);
     }
 
-    /// <summary>Adds all groups that contain a key and have waiting watches to a list.</summary>
+    /// <summary>Collects the groups that contain the key and have waiting watches.</summary>
     public void Find(byte[] key, List<WatchGroup> found)
     {
         if (_ofKeys.Count > 0 && _ofKeys.TryGetValue(new(key, default), out var own) && own.Waiting > 0) found.Add(own);
@@ -62,7 +62,7 @@ internal sealed class WatchGroups
             if (group.Waiting > 0 && group.Keys.Contains(key)) found.Add(group);
     }
 
-    /// <summary>Returns the dictionary for this kind of interval, and the interval's key in it. The key of a prefix has no end.</summary>
+    /// <summary>Returns the dictionary and the lookup key for an interval. A prefix is stored without its range end.</summary>
     private Dictionary<KeyInterval, WatchGroup> GroupsOf(KeyInterval keys, out KeyInterval name)
     {
         name = keys.IsPrefix ? new(keys.Start, default) : keys;
@@ -73,7 +73,8 @@ internal sealed class WatchGroups
     {
         public static readonly IntervalEquality Instance = new();
 
-        public bool Equals(KeyInterval x, KeyInterval y) => x.Start.Span.SequenceEqual(y.Start.Span) && x.RangeEnd.Span.SequenceEqual(y.RangeEnd.Span);
+        public bool Equals(KeyInterval x, KeyInterval y) =>
+            x.Start.Span.SequenceEqual(y.Start.Span) && x.RangeEnd.Span.SequenceEqual(y.RangeEnd.Span);
 
         public int GetHashCode([DisallowNull] KeyInterval keys)
         {

@@ -2,12 +2,11 @@ using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Watches;
 
-/// <summary>The data that watches read.</summary>
 internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted);
 
 /// <summary>
-/// The watches of a store. It wakes a waiting watch when a key in its range has changed. It looks for these watches on a thread of the
-/// pool, so the cost of a write does not depend on their number.
+/// Manages the watches of a store, and wakes a waiting watch when a key in its range changes. Changes are matched against the watches
+/// on the thread pool, so the cost of a write does not depend on the number of watches.
 /// </summary>
 internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) : IThreadPoolWorkItem
 {
@@ -22,13 +21,13 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private int _waiting;
     private int _isScheduled;
 
-    /// <summary>All changes up to this revision were compared with the watches that wait.</summary>
+    /// <summary>All changes up to this revision have been matched against the waiting watches.</summary>
     private long _compared;
 
-    /// <summary>Runs an action soon, on another thread. Null for the thread pool.</summary>
+    /// <summary>Schedules an action on another thread. Null selects the thread pool.</summary>
     public Action<Action>? Run { get; set; }
 
-    /// <summary>The size of the latest changes that a compaction leaves in memory while there are watches.</summary>
+    /// <summary>How much recent history a compaction keeps in memory while watches are open.</summary>
     public long KeptBytes { get; set; } = 64 << 20;
 
     public WatchSource Source => _source;
@@ -39,13 +38,12 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     private bool HasToCompare => Volatile.Read(ref _waiting) > 0 && _source.History.Revision > Volatile.Read(ref _compared);
 
-    /// <summary>Starts a watch.</summary>
     /// <param name="options">The keys and filters of the watch.</param>
-    /// <param name="from">The first revision; it can be in the future. 0 for the next one.</param>
-    /// <param name="woken">Called on any thread when there is something to read after the watch has waited. It must not block.</param>
+    /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
+    /// <param name="woken">Called on any thread when a waiting watch has something to read. It must not block.</param>
     public Watch Open(WatchOptions options, long from, Action woken)
     {
-        // Count the watch first, so that a compaction from now on leaves the latest changes.
+        // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
         Interlocked.Increment(ref _count);
         var watch = new Watch(this, options, from > 0 ? from : _source.History.Revision + 1) { Woken = woken };
         lock (_gate) _groups.Add(watch);
@@ -53,24 +51,23 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     }
 
     /// <summary>
-    /// Returns the oldest revision that a compaction must leave in memory, because watches are often a little behind. Only the thread that changes
-    /// the store calls this.
+    /// Returns the oldest revision that a compaction must keep for lagging watches, or the current <paramref name="revision"/> if there
+    /// are no watches. Only the thread that modifies the store may call this method.
     /// </summary>
-    /// <param name="revision">The current revision.</param>
     public long GetOldestNeeded(long revision) => Count == 0 ? revision : _source.History.FindRecent(KeptBytes);
 
-    /// <summary>Wakes the watches that wait for recent changes. Only the thread that changes the store calls this.</summary>
+    /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
     public void Announce()
     {
-        // Either this sees a watch that begins to wait, or that watch sees the latest revision.
+        // Prevents a lost wakeup: either this thread sees a watch that is starting to wait, or that watch sees the new revision.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _waiting) > 0) Schedule();
     }
 
-    /// <summary>Replaces the data after a snapshot was installed.</summary>
+    /// <summary>Switches to the history of a newly installed snapshot.</summary>
     public void Follow(KeyHistory history, CompactedRevision compacted) => _source = new(history, compacted);
 
-    /// <summary>Ends all watches, because the node stops.</summary>
+    /// <summary>Closes all watches when the node stops.</summary>
     public void End()
     {
         var woken = new List<Watch>();
@@ -84,8 +81,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     }
 
     /// <summary>
-    /// Returns the revision up to which a watch has read all changes, if it waits for the next one. Otherwise returns null, because it has
-    /// something to read.
+    /// Returns the revision up to which a waiting watch has seen all changes. Returns null if the watch is not waiting, because it may
+    /// then have unread changes.
     /// </summary>
     public long? GetProgress(Watch watch)
     {
@@ -103,7 +100,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     void IThreadPoolWorkItem.Execute() => CompareAll();
 
-    /// <summary>Lets a watch wait, unless there may be changes that it has not read.</summary>
+    /// <summary>Marks a watch as waiting. Returns false if it may have unread changes.</summary>
     internal bool TryWait(Watch watch)
     {
         lock (_gate)
@@ -139,14 +136,14 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    /// <summary>Compares all new changes. Runs on one thread at a time.</summary>
+    /// <summary>Matches all new changes against the waiting watches. Runs on one thread at a time.</summary>
     private void CompareAll()
     {
         do
         {
             while (HasToCompare)
             {
-                // Release the lock between the parts, because callers wait for it.
+                // Release the lock between batches, so that other callers are not blocked for long.
                 lock (_gate) Compare(_woken);
                 foreach (var watch in _woken) watch.Woken();
                 _woken.Clear();
@@ -157,7 +154,6 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         while (HasToCompare && Interlocked.Exchange(ref _isScheduled, 1) == 0);
     }
 
-    /// <summary>Compares the next changes with the watches that wait.</summary>
     private void Compare(List<Watch> woken)
     {
         var (source, first, versions) = (_source, _compared + 1, 0);
@@ -168,7 +164,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             var change = reader.Current;
             if (++versions > VersionsPerTurn && change.ModRevision > first)
             {
-                // This revision may have more versions, so it is compared as a whole next time.
+                // Stop at a revision boundary. The next batch starts again at the beginning of this revision.
                 compared = change.ModRevision - 1;
                 break;
             }
@@ -178,7 +174,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             _found.Clear();
         }
 
-        // If changes were dropped before they were compared, all watches must check whether they missed some.
+        // Changes were compacted before they could be matched. Wake every watch, so that each can check whether it is affected.
         if (source.History.Oldest > first) WakeAll(woken);
         Volatile.Write(ref _compared, compared);
     }
@@ -187,7 +183,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         foreach (var watch in group.Watches)
         {
-            // A watch may wait for a later revision.
+            // Skip watches that start at a later revision.
             if (!watch.IsWaiting || change.ModRevision < watch.Next || !watch.Options.Accepts(change)) continue;
             Wake(watch, first, woken);
         }
@@ -204,7 +200,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         }
     }
 
-    /// <summary>Wakes a watch. No change before <paramref name="first"/> was in its range.</summary>
+    /// <summary>Wakes a watch and advances it to <paramref name="first"/>, because no earlier unread change matched it.</summary>
     private void Wake(Watch watch, long first, List<Watch> woken)
     {
         watch.Next = Math.Max(watch.Next, first);

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message from another member. Mailboxes count these, so that the transport can stop reading while too many wait.</summary>
+/// <summary>A message from another member. Mailboxes count these messages so that the transport can apply backpressure.</summary>
 internal interface IFromWire
 {
     int SizeBytes { get; }

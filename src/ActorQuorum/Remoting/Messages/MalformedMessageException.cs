@@ -1,4 +1,4 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message from another node breaks the schema or its rules. The text says how.</summary>
+/// <summary>Thrown when a message from another node cannot be parsed or fails validation.</summary>
 internal sealed class MalformedMessageException(string message) : Exception(message);

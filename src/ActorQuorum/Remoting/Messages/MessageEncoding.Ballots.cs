@@ -17,8 +17,8 @@ internal static partial class MessageEncoding
         {
             Goodbye = new()
             {
-                EpochFoundedMs = (ulong)m.Epoch.Formation.FoundedMs, EpochSalt = m.Epoch.Formation.Salt, EpochCounter = (ulong)m.Epoch.Counter,
-                IsFree = m.IsFree, Counter = (ulong)m.Counter,
+                EpochFoundedMs = (ulong)m.Epoch.Formation.FoundedMs, EpochSalt = m.Epoch.Formation.Salt,
+                EpochCounter = (ulong)m.Epoch.Counter, IsFree = m.IsFree, Counter = (ulong)m.Counter,
             },
         },
         GoodbyeAcknowledged => new() { GoodbyeAcknowledged = new() },
@@ -27,7 +27,8 @@ internal static partial class MessageEncoding
             JoinRefused = new()
             {
                 EpochFoundedMs = (ulong)m.SeenEpoch.Formation.FoundedMs, EpochSalt = m.SeenEpoch.Formation.Salt,
-                EpochCounter = (ulong)m.SeenEpoch.Counter, Why = (Wire.JoinRefusedReason)m.Why, Holder = m.Holder is { } holder ? ToWire(holder) : null,
+                EpochCounter = (ulong)m.SeenEpoch.Counter, Why = (Wire.JoinRefusedReason)m.Why,
+                Holder = m.Holder is { } holder ? ToWire(holder) : null,
             },
         },
         _ => throw Unsendable(message),
@@ -37,9 +38,10 @@ internal static partial class MessageEncoding
     {
         EpochFoundedMs = (ulong)m.Epoch.Formation.FoundedMs, EpochSalt = m.Epoch.Formation.Salt, EpochCounter = (ulong)m.Epoch.Counter,
         Sequence = (ulong)m.Sequence, SentAt = (ulong)m.SentAt.Ticks, EchoedAt = (ulong)m.EchoedAt.Ticks, Master = m.Master.Value,
-        ClaimState = (Wire.ClaimState)m.ClaimState, StampCounter = (ulong)m.Stamp.Counter, StampVersion = (ulong)m.Stamp.Version, Vote = m.Vote.Value,
-        Metric = (Wire.Metric)m.Metric, Counter = (ulong)m.Counter, JoiningFoundedMs = (ulong)m.Joining.FoundedMs,
-        JoiningSalt = m.Joining.Salt, OpenSince = (ulong)m.OpenSince, Participation = (Wire.Participation)m.Participation, ContactsHash = m.ContactsHash,
+        ClaimState = (Wire.ClaimState)m.ClaimState, StampCounter = (ulong)m.Stamp.Counter, StampVersion = (ulong)m.Stamp.Version,
+        Vote = m.Vote.Value, Metric = (Wire.Metric)m.Metric, Counter = (ulong)m.Counter,
+        JoiningFoundedMs = (ulong)m.Joining.FoundedMs, JoiningSalt = m.Joining.Salt, OpenSince = (ulong)m.OpenSince,
+        Participation = (Wire.Participation)m.Participation, ContactsHash = m.ContactsHash,
     };
 
     private static Wire.RosterUpdate ToWire(RosterUpdate m) => new()
@@ -47,12 +49,14 @@ internal static partial class MessageEncoding
         EpochFoundedMs = (ulong)m.Epoch.Formation.FoundedMs, EpochSalt = m.Epoch.Formation.Salt, EpochCounter = (ulong)m.Epoch.Counter,
         Sequence = (ulong)m.Sequence, SentAt = (ulong)m.SentAt.Ticks, ClaimState = (Wire.ClaimState)m.ClaimState,
         StampCounter = (ulong)m.Roster.Stamp.Counter, StampVersion = (ulong)m.Roster.Stamp.Version,
-        Members = { m.Roster.Members.Select(entry => ToWire(entry.Member, entry.Since)) }, Before = { m.Roster.Before.Select(id => id.Value) },
+        Members = { m.Roster.Members.Select(entry => ToWire(entry.Member, entry.Since)) },
+        Before = { m.Roster.Before.Select(id => id.Value) },
     };
 
     private static Wire.Contact ToWire(VotingMember member, long since = 0) => new()
     {
-        Id = member.Id.Value, Name = member.Name, Host = member.Host, Port = (uint)member.Port, BirthMs = (ulong)member.BirthMs, Since = (ulong)since,
+        Id = member.Id.Value, Name = member.Name, Host = member.Host, Port = (uint)member.Port,
+        BirthMs = (ulong)member.BirthMs, Since = (ulong)since,
     };
 
     private static Ballot FromWire(Wire.Ballot ballot, in MessageHeader header)
@@ -76,9 +80,11 @@ internal static partial class MessageEncoding
 
     private static Beat FromWire(Wire.Beat m, in MessageHeader header) => new(
         header.From, header.To, Number(m.Sequence), Time(m.SentAt), Time(m.EchoedAt), Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter),
-        new MemberId(m.Master), Choice((int)m.ClaimState, ClaimState.Resigned), new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)),
+        new MemberId(m.Master), Choice((int)m.ClaimState, ClaimState.Resigned),
+        new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)),
         new MemberId(m.Vote), Choice((int)m.Metric, VotingMetric.LowestPort), Number(m.Counter),
-        new FormationId(Number(m.JoiningFoundedMs), m.JoiningSalt), Number(m.OpenSince), Choice((int)m.Participation, Participation.Abstaining), m.ContactsHash);
+        new FormationId(Number(m.JoiningFoundedMs), m.JoiningSalt), Number(m.OpenSince),
+        Choice((int)m.Participation, Participation.Abstaining), m.ContactsHash);
 
     /// <summary>The core looks members up by binary search, so they must be sorted.</summary>
     private static RosterUpdate FromWire(Wire.RosterUpdate m, in MessageHeader header)
@@ -91,7 +97,8 @@ internal static partial class MessageEncoding
         var before = m.Before.Select(id => new MemberId(id)).ToImmutableArray();
         return new RosterUpdate(
             header.From, header.To, Number(m.Sequence), Time(m.SentAt), Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter),
-            Choice((int)m.ClaimState, ClaimState.Resigned), new Roster(new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)), members, before));
+            Choice((int)m.ClaimState, ClaimState.Resigned),
+            new Roster(new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)), members, before));
     }
 
     private static ContactList FromWire(Wire.ContactList m, in MessageHeader header)
@@ -126,7 +133,8 @@ internal static partial class MessageEncoding
 
     private static ImmutableArray<VotingMember> Members(RepeatedField<Wire.Contact> contacts) => [.. contacts.Select(FromWire)];
 
-    private static VotingEpoch Epoch(ulong foundedMs, ulong salt, ulong counter) => new(new FormationId(Number(foundedMs), salt), Number(counter));
+    private static VotingEpoch Epoch(ulong foundedMs, ulong salt, ulong counter) =>
+        new(new FormationId(Number(foundedMs), salt), Number(counter));
 
     private static TimeSpan Time(ulong ticks) => new(Number(ticks));
 

@@ -18,7 +18,7 @@ internal static partial class MessageEncoding
     {
         if (!reply.IsWhole)
         {
-            throw new ArgumentException("A ForwardReply has exactly one of a result, a read index and an error.", nameof(reply));
+            throw new ArgumentException("A ForwardReply must have exactly one of a result, a read index and an error.", nameof(reply));
         }
 
         var wire = new Wire.ForwardReply
@@ -53,7 +53,8 @@ internal static partial class MessageEncoding
         var reply = new ForwardReply(Number(m.RequestId), result, FromWire(m.Error), m.HasDetail ? m.Detail : null, Number(m.ReadIndex));
         return reply.IsWhole
             ? reply
-            : throw new MalformedMessageException("the answer to a request does not have exactly one of a result, a read index and an error");
+            : throw new MalformedMessageException(
+                "the answer to a request does not have exactly one of a result, a read index and an error");
     }
 
     /// <summary>Names are looked up by binary search, so they must be sorted.</summary>
@@ -105,7 +106,7 @@ internal static partial class MessageEncoding
         QuorumError.UnknownProcessor => Wire.ForwardError.UnknownProcessor,
         QuorumError.ProcessorFailed => Wire.ForwardError.ProcessorFailed,
         QuorumError.Refused => Wire.ForwardError.Refused,
-        _ => throw new ArgumentOutOfRangeException(nameof(error), error, "The wire has no number for this error."),
+        _ => throw new ArgumentOutOfRangeException(nameof(error), error, "This error has no wire representation."),
     };
 
     private static QuorumError? FromWire(Wire.ForwardError error)

@@ -14,7 +14,8 @@ internal static partial class MessageEncoding
             case SnapshotOffer m:
                 return new Wire.SnapshotOffer
                 {
-                    Transfer = m.Transfer, Term = (ulong)m.Term, Index = (ulong)m.Index, EntryTerm = (ulong)m.EntryTerm, SizeBytes = (ulong)m.SizeBytes,
+                    Transfer = m.Transfer, Term = (ulong)m.Term, Index = (ulong)m.Index, EntryTerm = (ulong)m.EntryTerm,
+                    SizeBytes = (ulong)m.SizeBytes,
                 };
             case SnapshotChunk m:
                 return new Wire.SnapshotChunk { Transfer = m.Transfer, Offset = (ulong)m.Offset, Crc = m.Crc, Bytes = Wrap(m.Bytes) };

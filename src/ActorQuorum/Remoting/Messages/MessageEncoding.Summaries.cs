@@ -5,10 +5,10 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <content>Encodes the states that members report to each other.</content>
+/// <content>The status summaries that members report to each other.</content>
 internal static partial class MessageEncoding
 {
-    /// <summary>The longest time on the wire. Longer ones are reduced to it.</summary>
+    /// <summary>Longer durations are clamped to this value when they are sent.</summary>
     private static readonly TimeSpan s_timeLimit = TimeSpan.FromDays(36500);
 
     private static Wire.SummaryReply ToWire(SummaryReply reply)
@@ -28,7 +28,7 @@ internal static partial class MessageEncoding
             FreeBytesAndOne = summary.FreeBytes is { } free ? Math.Min((ulong)free, NumberLimit - 2) + 1 : 0,
             StateSizeBytes = (ulong)summary.StateSizeBytes,
 
-            // Without a quota, it is the largest number.
+            // "No quota" is long.MaxValue, which exceeds the wire format's limit.
             StateQuotaBytes = Math.Min((ulong)summary.StateQuotaBytes, NumberLimit - 1),
             Requests = (ulong)summary.Requests,
             WriteDurations = { summary.WriteDurations.Select(count => (ulong)count) },
@@ -49,8 +49,12 @@ internal static partial class MessageEncoding
 
     private static SummaryReply FromWire(Wire.SummaryReply m)
     {
-        if (m.Version.Length > NodeSummary.VersionLimit) throw new MalformedMessageException($"a version has {m.Version.Length} characters, but the limit is {NodeSummary.VersionLimit}");
-        if (m.Elections.Count > ElectionHistory.Limit) throw new MalformedMessageException($"a summary has {m.Elections.Count} elections, but the limit is {ElectionHistory.Limit}");
+        if (m.Version.Length > NodeSummary.VersionLimit)
+            throw new MalformedMessageException(
+                $"a version has {m.Version.Length} characters, but the limit is {NodeSummary.VersionLimit}");
+        if (m.Elections.Count > ElectionHistory.Limit)
+            throw new MalformedMessageException(
+                $"a summary has {m.Elections.Count} elections, but the limit is {ElectionHistory.Limit}");
         return new(Number(m.Number), new()
         {
             Version = m.Version,
@@ -72,11 +76,13 @@ internal static partial class MessageEncoding
     }
 
     private static ElectionRecord FromWire(Wire.Election m) => new(
-        Number(m.Term), new(m.Leader), Duration(m.AgeMs), Choice((int)m.Cause, ElectionCause.HandedOver), new(m.Previous), Duration(m.SilenceMs));
+        Number(m.Term), new(m.Leader), Duration(m.AgeMs), Choice((int)m.Cause, ElectionCause.HandedOver),
+        new(m.Previous), Duration(m.SilenceMs));
 
     private static ImmutableArray<long> Durations(RepeatedField<ulong> counts) => counts.Count == DurationBuckets.Seconds.Length + 1
         ? [.. counts.Select(Number)]
-        : throw new MalformedMessageException($"a summary has {counts.Count} duration buckets instead of {DurationBuckets.Seconds.Length + 1}");
+        : throw new MalformedMessageException(
+            $"a summary has {counts.Count} duration buckets instead of {DurationBuckets.Seconds.Length + 1}");
 
     private static ulong Milliseconds(TimeSpan time) => (ulong)Math.Clamp(time.TotalMilliseconds, 0, s_timeLimit.TotalMilliseconds);
 

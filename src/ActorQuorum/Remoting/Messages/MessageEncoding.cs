@@ -8,12 +8,12 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>
-/// Converts messages between nodes to bytes and back, as defined in peer.proto. Decoding checks every number and size, so a message from
-/// <see cref="Decode"/> is safe to use.
+/// Encodes and decodes the peer messages defined in peer.proto. Decoding validates every number and size, so a message returned
+/// by <see cref="Decode"/> is safe to use.
 /// </summary>
 internal static partial class MessageEncoding
 {
-    /// <summary>The limit for indexes, terms and rounds. With it, adding one to a received number never overflows.</summary>
+    /// <summary>The upper bound for indexes, terms and rounds. It ensures that incrementing a received number cannot overflow.</summary>
     public const ulong NumberLimit = 1UL << 62;
 
     public const int MemberLimit = 1024;
@@ -22,10 +22,10 @@ internal static partial class MessageEncoding
 
     public const int HeaderLimitBytes = 4 << 10;
 
-    /// <summary>The maximum time that a forwarded request can wait. Longer times are reduced to it.</summary>
+    /// <summary>The timeout of a forwarded request is clamped to this value.</summary>
     public static readonly TimeSpan TimeoutLimit = TimeSpan.FromDays(1);
 
-    /// <summary>Returns the manifest of a message: two letters for its kind.</summary>
+    /// <summary>Returns a message's manifest, a two-letter code for its kind.</summary>
     /// <exception cref="ArgumentException">This kind of message cannot be sent.</exception>
     public static string KindOf(PeerMessage message) => message switch
     {
@@ -87,11 +87,10 @@ internal static partial class MessageEncoding
         return bytes;
     }
 
-    /// <summary>Returns whether an encoded message, without its header, has at most this size.</summary>
+    /// <summary>Returns whether the encoded message, excluding its header, is within the size limit.</summary>
     public static bool Fits(PeerMessage message, int limitBytes) =>
         EstimateSize(message) <= limitBytes || ToWire(message).CalculateSize() <= limitBytes;
 
-    /// <summary>Reads the header of a message.</summary>
     /// <exception cref="MalformedMessageException">There is no valid header.</exception>
     public static MessageHeader DecodeHeader(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> body)
     {
@@ -103,7 +102,8 @@ internal static partial class MessageEncoding
         };
         if (size > HeaderLimitBytes || size > bytes.Length - start)
         {
-            throw new MalformedMessageException($"the header has {size} of at most {Math.Min(HeaderLimitBytes, bytes.Length - start)} bytes");
+            throw new MalformedMessageException(
+                $"the header has {size} bytes, but the limit is {Math.Min(HeaderLimitBytes, bytes.Length - start)}");
         }
 
         var wire = Parse(Wire.PeerHeader.Parser, bytes.Slice(start, size));
@@ -119,10 +119,7 @@ internal static partial class MessageEncoding
     }
 
     /// <summary>Decodes a message. The payloads are copied, so they do not keep <paramref name="body"/> in memory.</summary>
-    /// <param name="kind">The manifest, see <see cref="KindOf"/>.</param>
-    /// <param name="header">The message's header.</param>
-    /// <param name="body">The bytes after the header.</param>
-    /// <exception cref="MalformedMessageException">The kind is unknown, or the message breaks a rule.</exception>
+    /// <exception cref="MalformedMessageException">The kind is unknown, or the message is invalid.</exception>
     public static PeerMessage Decode(string kind, in MessageHeader header, ReadOnlySpan<byte> body) => kind switch
     {
         "AE" => new Consensus(FromWire(Parse(Wire.AppendEntries.Parser, body), header)),
@@ -157,16 +154,22 @@ internal static partial class MessageEncoding
         Consensus(var raft) => ToWire(raft),
         Forward forward => ToWire(forward),
         ForwardReply reply => ToWire(reply),
-        RequestBatch batch => new Wire.RequestBatch { Forwards = { batch.Forwards.Select(ToWire) }, Replies = { batch.Replies.Select(ToWire) } },
+        RequestBatch batch => new Wire.RequestBatch
+        {
+            Forwards = { batch.Forwards.Select(ToWire) }, Replies = { batch.Replies.Select(ToWire) },
+        },
         ProcessorsRequest(var number) => new Wire.ProcessorsRequest { Number = (ulong)number },
         ProcessorsReply told => new Wire.ProcessorsReply { Number = (ulong)told.Number, Names = { told.Names } },
         SpaceShortage => new Wire.SpaceShortage(),
         DigestRequest m => new Wire.DigestRequest
         {
-            Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision, CompactedAndOne = (ulong)(m.Compacted - CompactedRevision.None),
-            AuthVersion = (ulong)m.AuthVersion,
+            Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
+            CompactedAndOne = (ulong)(m.Compacted - CompactedRevision.None), AuthVersion = (ulong)m.AuthVersion,
         },
-        DigestReply m => new Wire.DigestReply { Number = (ulong)m.Number, IsKnown = m.Hash is not null, Hash = m.Hash ?? 0, Format = ContentDigest.Format },
+        DigestReply m => new Wire.DigestReply
+        {
+            Number = (ulong)m.Number, IsKnown = m.Hash is not null, Hash = m.Hash ?? 0, Format = ContentDigest.Format,
+        },
         DigestMismatch(var number) => new Wire.DigestMismatch { Number = (ulong)number },
         SummaryRequest(var number) => new Wire.SummaryRequest { Number = (ulong)number },
         SummaryReply reply => ToWire(reply),
@@ -176,7 +179,7 @@ internal static partial class MessageEncoding
         _ => throw Unsendable(message),
     };
 
-    /// <summary>Returns an upper bound for the size. It is cheap for frequent messages.</summary>
+    /// <summary>Returns a cheap upper bound on the encoded size of common messages, and int.MaxValue for the rest.</summary>
     private static long EstimateSize(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries append } => append.Entries.Sum(entry => entry.Payload.Length + 40L) + 100,
@@ -188,10 +191,12 @@ internal static partial class MessageEncoding
         _ => int.MaxValue,
     };
 
-    private static DigestRequest FromWire(Wire.DigestRequest m) =>
-        new(Number(m.Number), Number(m.Index), Number(m.Revision), Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion));
+    private static DigestRequest FromWire(Wire.DigestRequest m) => new(
+        Number(m.Number), Number(m.Index), Number(m.Revision),
+        Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion));
 
-    private static DigestReply FromWire(Wire.DigestReply m) => new(Number(m.Number), m.IsKnown && m.Format == ContentDigest.Format ? m.Hash : null);
+    private static DigestReply FromWire(Wire.DigestReply m) =>
+        new(Number(m.Number), m.IsKnown && m.Format == ContentDigest.Format ? m.Hash : null);
 
     private static T Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> bytes)
         where T : IMessage<T>
@@ -207,7 +212,9 @@ internal static partial class MessageEncoding
     }
 
     private static ReadOnlySpan<byte> WithFewFields(ReadOnlySpan<byte> message) =>
-        WireReader.HasMoreFields(message, BallotFieldLimit) ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields") : message;
+        WireReader.HasMoreFields(message, BallotFieldLimit)
+            ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields")
+            : message;
 
     private static long Number(ulong value) =>
         value < NumberLimit ? (long)value : throw new MalformedMessageException($"the number {value} is negative or out of range");

@@ -1,9 +1,9 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message to another node, as it is sent to a remote actor. <see cref="PeerSerializer"/> encodes it.</summary>
+/// <summary>An outgoing message with its pre-encoded header. <see cref="PeerSerializer"/> serializes it.</summary>
 internal sealed record PeerEnvelope(ReadOnlyMemory<byte> Header, PeerMessage Message);
 
-/// <summary>Replaces a received message that was refused, or that is for no actor. Actors ignore it.</summary>
+/// <summary>A placeholder for a received message that was refused or needs no handling. Actors ignore it.</summary>
 internal sealed class RefusedMessage
 {
     public static readonly RefusedMessage Instance = new();

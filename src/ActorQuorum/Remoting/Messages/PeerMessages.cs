@@ -5,7 +5,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>The messages between nodes. All of them are in this file.</summary>
+/// <summary>A message between nodes. The snapshot messages are in SnapshotMessages.cs.</summary>
 internal abstract record PeerMessage;
 
 internal sealed record Consensus(RaftMessage Message) : PeerMessage;
@@ -28,9 +28,8 @@ internal enum RequestKind
 /// <summary>A client's request that a follower forwards to its leader.</summary>
 /// <param name="RequestId">The follower's number for the request.</param>
 /// <param name="Kind">The kind of the request.</param>
-/// <param name="Payload">The command or the change. Empty for a query, because the follower answers it itself when it knows the read
-/// index.</param>
-/// <param name="Timeout">How long the follower will still wait.</param>
+/// <param name="Payload">The encoded request. Empty for a query, because the follower only needs a read index.</param>
+/// <param name="Timeout">The time left until the follower's deadline.</param>
 internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<byte> Payload, TimeSpan Timeout) : PeerMessage;
 
 /// <summary>The leader's answer to <see cref="Forward"/>: a command's result, the read index for a query, or an error.</summary>
@@ -38,60 +37,52 @@ internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<
 /// <param name="Result">The state machine's result, or the members after a change. Null if there is none.</param>
 /// <param name="Error">The error. Null if there is none.</param>
 /// <param name="Detail">The error's text.</param>
-/// <param name="ReadIndex">A node that has applied this index can answer the query (dissertation §6.4). Zero if this is not the answer to a
-/// query.</param>
-internal sealed record ForwardReply(long RequestId, CommandResult? Result, QuorumError? Error, string? Detail, long ReadIndex = 0) : PeerMessage
+/// <param name="ReadIndex">
+/// A node that has applied this index can answer the query (dissertation §6.4). Zero if the request was not a query.
+/// </param>
+internal sealed record ForwardReply(long RequestId, CommandResult? Result, QuorumError? Error, string? Detail, long ReadIndex = 0)
+    : PeerMessage
 {
-    /// <summary>Whether it has exactly one of a result, a read index and an error.</summary>
+    /// <summary>Whether exactly one of the result, the read index and the error is set.</summary>
     public bool IsWhole => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
 }
 
-/// <summary>Requests and answers of one turn for the same member.</summary>
+/// <summary>The requests and replies that one turn produced for the same member.</summary>
 internal sealed record RequestBatch(ImmutableArray<Forward> Forwards, ImmutableArray<ForwardReply> Replies) : PeerMessage;
 
-/// <summary>
-/// A leader asks which processors a member has. An older release takes this for a query, and refuses it because it does not lead.
-/// </summary>
-/// <param name="Number">The leader's number for the question, from 1.</param>
+/// <summary>The leader asks which processors a member has.</summary>
 internal sealed record ProcessorsRequest(long Number) : PeerMessage;
 
 /// <summary>The answer to <see cref="ProcessorsRequest"/>.</summary>
-/// <param name="Number">The number of the question. Answers to other questions are ignored.</param>
+/// <param name="Number">Copied from the request, so that stale replies can be ignored.</param>
 /// <param name="Names">The names, in ordinal order.</param>
 internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names) : PeerMessage;
 
 /// <summary>
-/// A member tells the leader that its disk is nearly full, or that its store has reached its quota. It repeats this every second.
+/// Sent to the leader once a second while the sender's disk is nearly full or its store has reached its quota.
 /// </summary>
 internal sealed record SpaceShortage : PeerMessage
 {
     public static readonly SpaceShortage Instance = new();
 }
 
-/// <summary>The leader asks for a hash of a member's state, to compare the members.</summary>
+/// <summary>The leader asks for a hash of a member's state, to detect corruption.</summary>
 /// <param name="Number">The number of the check.</param>
 /// <param name="Index">The member must have applied this entry.</param>
 /// <param name="Revision">The revision to hash.</param>
-/// <param name="Compacted">The compacted revision of the leader. A member with another one has no comparable hash.</param>
-/// <param name="AuthVersion">The version of the leader's users and roles. A member with another one has no comparable hash.</param>
+/// <param name="Compacted">The leader's compacted revision. Hashes are comparable only if it matches the member's.</param>
+/// <param name="AuthVersion">The version of the leader's users and roles. It must also match the member's.</param>
 internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage;
 
-/// <summary>The answer to <see cref="DigestRequest"/>.</summary>
-/// <param name="Number">The number of the check.</param>
-/// <param name="Hash">The hash, or null if the member has none.</param>
+/// <summary>The answer to <see cref="DigestRequest"/>. The hash is null if the member cannot compute a comparable one.</summary>
 internal sealed record DigestReply(long Number, ulong? Hash) : PeerMessage;
 
-/// <summary>A member's hash differs from that of the majority, so it must replace its state.</summary>
-/// <param name="Number">The number of the check.</param>
+/// <summary>The receiver's hash differs from the majority's, so the receiver must replace its state.</summary>
 internal sealed record DigestMismatch(long Number) : PeerMessage;
 
-/// <summary>A member asks another one for its state, to show it to people.</summary>
-/// <param name="Number">The number of the question.</param>
+/// <summary>Asks a member for its status, for display to operators.</summary>
 internal sealed record SummaryRequest(long Number) : PeerMessage;
 
-/// <summary>The answer to <see cref="SummaryRequest"/>.</summary>
-/// <param name="Number">The number of the question.</param>
-/// <param name="Summary">The member's state.</param>
 internal sealed record SummaryReply(long Number, NodeSummary Summary) : PeerMessage;
 
 /// <summary>Opens a connection to a member. The receiver's serializer consumes it, so no actor handles it.</summary>

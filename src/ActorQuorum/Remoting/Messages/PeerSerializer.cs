@@ -4,8 +4,8 @@ using Akka.Serialization;
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>
-/// Encodes messages between nodes for Akka.Remote. Received messages are checked here. If a check fails, the message becomes <see
-/// cref="RefusedMessage"/>, because Akka would log an exception with its stack trace.
+/// The Akka.Remote serializer for peer messages. For an invalid message, it returns <see cref="RefusedMessage"/> instead of
+/// throwing, because Akka would log every exception with a stack trace.
 /// </summary>
 internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -25,7 +25,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        // Akka makes the serializer before the system can have extensions.
+        // Resolved lazily, because Akka creates serializers before extensions are available.
         _inbound ??= InboundPeers.Of(system);
         return _inbound.Receive(manifest, bytes);
     }

@@ -1,11 +1,10 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message about a snapshot that one member sends to another.</summary>
-/// <param name="Transfer">Identifies the bytes of the snapshot by the beginning of their hash. Bytes that arrived earlier are not sent
-/// again.</param>
+/// <summary>A message in a snapshot transfer.</summary>
+/// <param name="Transfer">A prefix of the snapshot's hash. It identifies the content, so an interrupted transfer can resume.</param>
 internal abstract record SnapshotMessage(ulong Transfer) : PeerMessage;
 
-/// <summary>A leader has a snapshot for a follower whose log it cannot continue. Answered by <see cref="SnapshotProgress"/>.</summary>
+/// <summary>Offers a snapshot to a follower that is too far behind for the log. Answered by <see cref="SnapshotProgress"/>.</summary>
 /// <param name="Transfer">See <see cref="SnapshotMessage"/>.</param>
 /// <param name="Term">The leader's term.</param>
 /// <param name="Index">The last entry in the snapshot.</param>
@@ -13,30 +12,27 @@ internal abstract record SnapshotMessage(ulong Transfer) : PeerMessage;
 /// <param name="SizeBytes">The size of the snapshot.</param>
 internal sealed record SnapshotOffer(ulong Transfer, long Term, long Index, long EntryTerm, long SizeBytes) : SnapshotMessage(Transfer);
 
-/// <summary>A piece of a snapshot.</summary>
-/// <param name="Transfer">See <see cref="SnapshotMessage"/>.</param>
-/// <param name="Offset">The offset in the snapshot.</param>
-/// <param name="Crc">The CRC-32C of the offset (eight bytes) followed by the bytes.</param>
-/// <param name="Bytes">The bytes.</param>
+/// <summary>A piece of a snapshot. The CRC-32C covers the eight-byte offset followed by the data.</summary>
 internal sealed record SnapshotChunk(ulong Transfer, long Offset, uint Crc, ReadOnlyMemory<byte> Bytes) : SnapshotMessage(Transfer);
 
 internal enum SnapshotReceipt
 {
-    /// <summary>It has the bytes before the offset, and needs the later ones.</summary>
+    /// <summary>The follower has the bytes before the offset and needs the rest.</summary>
     Wanted = 0,
 
-    /// <summary>It has the whole snapshot, and all its checksums match.</summary>
+    /// <summary>The follower has the whole snapshot, and all checksums match.</summary>
     Arrived = 1,
 
-    /// <summary>Some bytes were damaged. It needs the bytes from the stated offset on again.</summary>
+    /// <summary>Some bytes were damaged. The leader must resend from the offset.</summary>
     Damaged = 2,
 
     Refused = 3,
 }
 
-/// <summary>Tells the sender of a snapshot about the progress.</summary>
+/// <summary>Reports the receiver's progress to the sender of a snapshot.</summary>
 /// <param name="Transfer">See <see cref="SnapshotMessage"/>.</param>
 /// <param name="Offset">All bytes before this offset have arrived.</param>
 /// <param name="Receipt">The state of the receiver.</param>
 /// <param name="Detail">The reason, for the log. Null if there is none.</param>
-internal sealed record SnapshotProgress(ulong Transfer, long Offset, SnapshotReceipt Receipt, string? Detail = null) : SnapshotMessage(Transfer);
+internal sealed record SnapshotProgress(ulong Transfer, long Offset, SnapshotReceipt Receipt, string? Detail = null)
+    : SnapshotMessage(Transfer);

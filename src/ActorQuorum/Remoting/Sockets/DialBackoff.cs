@@ -3,12 +3,12 @@ using Akka.Actor;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Delays connection attempts to unreachable members, longer after each failure. Akka would retry at once, and each attempt creates several
-/// actors and exceptions.
+/// Exponential backoff for connection attempts. Akka would retry immediately, and each attempt creates several actors and
+/// exceptions.
 /// </summary>
 internal sealed class DialBackoff(TimeProvider time)
 {
-    /// <summary>The maximum delay. Together with the connection timeout, it must be shorter than Akka's handshake timeout.</summary>
+    /// <summary>This delay plus the connection timeout must be shorter than Akka's handshake timeout.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan s_firstDelay = TimeSpan.FromMilliseconds(50);
@@ -17,7 +17,7 @@ internal sealed class DialBackoff(TimeProvider time)
     private readonly Dictionary<Address, (TimeSpan Delay, long FailedAt)> _failures = [];
     private TaskCompletionSource _reset = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Waits until the next attempt is due. Ends early after <see cref="Reset"/>.</summary>
+    /// <summary>Waits until the next attempt is due, or until <see cref="Reset"/> is called.</summary>
     public async Task WaitAsync(Address address, CancellationToken cancellationToken)
     {
         Task reset;
@@ -33,7 +33,6 @@ internal sealed class DialBackoff(TimeProvider time)
         await reset.WaitAsync(rest, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>An attempt failed. The next one waits twice as long.</summary>
     public void OnFailed(Address address)
     {
         lock (_gate)
@@ -43,13 +42,12 @@ internal sealed class DialBackoff(TimeProvider time)
         }
     }
 
-    /// <summary>An attempt succeeded. The next one does not wait.</summary>
     public void OnConnected(Address address)
     {
         lock (_gate) _failures.Remove(address);
     }
 
-    /// <summary>A member has connected to this node. It may have been unreachable before, so all members are tried again at once.</summary>
+    /// <summary>Cancels all delays. Called for each inbound connection, which may mean that an unreachable member is back.</summary>
     public void Reset()
     {
         lock (_gate)

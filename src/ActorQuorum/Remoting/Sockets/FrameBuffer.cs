@@ -5,16 +5,15 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Reads frames from a stream. A frame is a length of four bytes, little-endian, and the payload. One read can return many frames.
+/// Reads frames from a stream. A frame is a four-byte little-endian length followed by the payload. One read can yield many frames.
 /// </summary>
 internal sealed class FrameBuffer(Stream stream) : IDisposable
 {
-    /// <summary>The size of the length before each frame.</summary>
     public const int PrefixBytes = sizeof(uint);
 
     private const int InitialBytes = 64 << 10;
 
-    // Akka's greeting contains an address and a number.
+    // The first frame is Akka's handshake, which contains only an address and a uid.
     private const int FirstFrameLimitBytes = 4 << 10;
 
     private byte[] _buffer = [];
@@ -22,7 +21,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     private int _end;
 
     /// <summary>Whether the first frame of a connection has arrived.</summary>
-    /// <exception cref="IOException">The bytes are not a greeting.</exception>
+    /// <exception cref="IOException">The received bytes cannot be Akka's handshake.</exception>
     public bool HasFirst()
     {
         if (_end - _start < PrefixBytes) return false;
@@ -48,7 +47,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
 
         if (complete == _start) return default;
 
-        // Copy all of them at once. The actors keep the payloads while the buffer is filled again.
+        // Copy the frames in a single allocation, because the actors hold on to the payloads while the buffer is reused.
         var frames = _buffer.AsSpan(_start, complete - _start).ToArray();
         _start = complete;
         return frames;
@@ -63,8 +62,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return payload;
     }
 
-    /// <summary>Waits for more bytes.</summary>
-    /// <returns>False at the end of the stream.</returns>
+    /// <summary>Reads more bytes. Returns false at the end of the stream.</summary>
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken = default)
     {
         MakeRoom();
@@ -81,8 +79,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     }
 
     /// <summary>
-    /// Makes room for more bytes. The buffer grows only with received bytes, not with the length that a peer claims, and shrinks
-    /// afterwards.
+    /// Grows or shrinks the buffer. Its size depends on the bytes actually received, never on a length that the peer claims.
     /// </summary>
     private void MakeRoom()
     {

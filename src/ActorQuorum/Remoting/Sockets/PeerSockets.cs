@@ -9,11 +9,10 @@ internal static class PeerSockets
 {
     private const int Backlog = 128;
 
-    // Linux numbers: IPPROTO_TCP and TCP_USER_TIMEOUT.
+    // Linux's values for IPPROTO_TCP and TCP_USER_TIMEOUT.
     private const int LinuxTcp = 6;
     private const int LinuxUserTimeout = 18;
 
-    /// <summary>Opens the listening socket.</summary>
     /// <exception cref="IOException">The address cannot be used. The message says what to do.</exception>
     public static async Task<Socket> ListenAsync(HostAndPort address, CancellationToken cancellationToken)
     {
@@ -22,13 +21,13 @@ internal static class PeerSockets
         {
             var resolved = await address.ResolveAsync(cancellationToken).ConfigureAwait(false);
 
-            // If the name has several addresses, listen on one of them. Connecting to the name tries all.
+            // If the name resolves to several addresses, listening on one is enough, because peers try them all.
             var chosen = Array.Find(resolved, a => a.AddressFamily == AddressFamily.InterNetwork) ?? resolved[0];
             socket = new Socket(chosen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
 
-            // On Unix, .NET sets SO_REUSEADDR itself, so connections in TIME_WAIT do not prevent a restart. The option ReuseAddress would
-            // also set SO_REUSEPORT, and two nodes could then share a port unnoticed. On Windows, another process could take over the port
-            // without exclusive use.
+            // On Unix, .NET already sets SO_REUSEADDR, so connections in TIME_WAIT do not prevent a restart. Do not set ReuseAddress:
+            // it also sets SO_REUSEPORT, which would let two nodes silently share a port.
+            // On Windows, ExclusiveAddressUse prevents another process from taking over the port.
             if (OperatingSystem.IsWindows())
             {
                 socket.ExclusiveAddressUse = true;
@@ -41,13 +40,13 @@ internal static class PeerSockets
         catch (SocketException e)
         {
             socket?.Dispose();
-            throw new IOException($"Cannot listen to peers on {address}: {Advice(e)}", e);
+            throw new IOException($"Cannot listen for peers on {address}: {Advice(e)}", e);
         }
     }
 
     /// <summary>
-    /// Connects to the first address that answers. Each attempt starts with another address, because a silent address would use up all the
-    /// time.
+    /// Connects to the first of the host's addresses that responds. Each attempt starts with a different address, because an
+    /// unresponsive address uses up the whole timeout.
     /// </summary>
     public static async Task<Socket> DialAsync(
         HostAndPort address, int attempt, TimeSpan stallTimeout, CancellationToken cancellationToken)
@@ -80,11 +79,11 @@ internal static class PeerSockets
     }
 
     /// <summary>
-    /// Sends without delay, and detects dead peers: idle ones by keepalive, and those with unacknowledged data by the user timeout.
+    /// Disables Nagle's algorithm and enables dead peer detection: keepalive while idle, and the user timeout for unacknowledged data.
     /// </summary>
     public static void Tune(Socket socket, TimeSpan stallTimeout)
     {
-        // Systems accept at most 127 probes.
+        // The operating system allows at most 127 keepalive probes.
         var seconds = (int)Math.Clamp(stallTimeout.TotalSeconds, 1, 100);
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
@@ -113,7 +112,7 @@ internal static class PeerSockets
         SocketError.AccessDenied =>
             "the system does not permit it. Choose a port above 1023, or one that is not reserved.",
         SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData =>
-            "the name does not resolve. Correct this member's peer address, or write an IP address.",
+            "the name does not resolve. Correct this member's peer address, or use an IP address.",
         _ => $"{e.Message} ({e.SocketErrorCode}).",
     };
 }

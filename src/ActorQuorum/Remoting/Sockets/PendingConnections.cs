@@ -3,19 +3,16 @@ using System.Net;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// The inbound connections that have not completed their handshake. If there are too many, the host with the most of them loses its oldest
-/// one. So a host that opens thousands of connections cannot lock out members on other hosts. Members on the same host still get in,
-/// because their handshake takes only milliseconds.
+/// Tracks inbound connections that have not completed their handshake. Above the limit, the host with the most pending connections
+/// loses its oldest one, so a host that floods the port cannot lock out members on other hosts. Even members on the flooding
+/// host can still connect, because their handshake takes only milliseconds.
 /// </summary>
 internal sealed class PendingConnections(int limit)
 {
     private readonly Lock _gate = new();
     private readonly List<PendingConnection> _oldestFirst = [];
 
-    /// <summary>Adds a connection.</summary>
-    /// <param name="from">The address of the other side.</param>
-    /// <param name="greeting">Ends the connection when cancelled.</param>
-    /// <returns>The entry, for <see cref="Remove"/>.</returns>
+    /// <summary>Adds a connection. If it is evicted later, <paramref name="greeting"/> is cancelled.</summary>
     public PendingConnection Add(IPAddress from, CancellationTokenSource greeting)
     {
         var added = new PendingConnection(HostOf(from), greeting);
@@ -30,19 +27,17 @@ internal sealed class PendingConnections(int limit)
             }
         }
 
-        // It may have ended by itself just now, which disposes the source.
         if (ended is not null) _ = CancelAsync(ended.Greeting);
         return added;
     }
 
-    /// <summary>Removes a connection that has completed its handshake or ended.</summary>
     public void Remove(PendingConnection connection)
     {
         lock (_gate) _oldestFirst.Remove(connection);
     }
 
     /// <summary>
-    /// Returns a number that identifies a host. A host can use all IPv6 addresses of its network, so only the first 64 bits count.
+    /// Returns a key that identifies a host. An IPv6 host can use any address in its /64 network, so only that prefix counts.
     /// </summary>
     private static ulong HostOf(IPAddress from)
     {
@@ -58,12 +53,9 @@ internal sealed class PendingConnections(int limit)
         }
         catch (ObjectDisposedException)
         {
-            // The connection has ended before.
+            // The handshake finished in the meantime and disposed the source.
         }
     }
 }
 
-/// <summary>An inbound connection that has not completed its handshake.</summary>
-/// <param name="Host">Identifies the host that has opened it.</param>
-/// <param name="Greeting">Ends it when cancelled.</param>
 internal sealed record PendingConnection(ulong Host, CancellationTokenSource Greeting);

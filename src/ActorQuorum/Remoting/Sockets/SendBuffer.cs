@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Collects frames that wait to be sent, in pooled memory.</summary>
+/// <summary>Buffers outgoing frames in pooled memory.</summary>
 internal sealed class SendBuffer
 {
     private const int InitialBytes = 16 << 10;

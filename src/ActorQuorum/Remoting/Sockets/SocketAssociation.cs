@@ -42,7 +42,7 @@ internal sealed class SocketAssociation : AssociationHandle
         _received = received;
         _flush = Flush;
 
-        // The reader must not run on the thread of the actor that registers.
+        // The read loop must not run on the thread of the actor that registers the handler.
         ReadHandlerSource = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
@@ -66,14 +66,14 @@ internal sealed class SocketAssociation : AssociationHandle
             }
         }
 
-        Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes wait for it");
+        Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes are queued for it");
         return false;
     }
 
-    [Obsolete("Akka marks it so, and calls it.")]
+    [Obsolete("Akka.Remote marks this method as obsolete, but still calls it.")]
     public override void Disassociate() => CloseAfterSending();
 
-    /// <summary>Closes the connection after everything written before was sent, such as Akka's goodbye.</summary>
+    /// <summary>Closes the connection once all buffered frames, such as Akka's disassociate message, have been sent.</summary>
     public void CloseAfterSending()
     {
         lock (_gate)
@@ -103,7 +103,7 @@ internal sealed class SocketAssociation : AssociationHandle
             CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
-    // Akka's own equality compares addresses, and two connections can have the same ones.
+    // Akka's default equality compares addresses, which two connections can share.
     public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
     public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
@@ -120,7 +120,7 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             _isFlushScheduled = false;
 
-            // A send in progress continues with the waiting bytes.
+            // A send that is already in progress will pick up the queued bytes.
             if (_isClosed || _isSending) return;
             _isSending = true;
             (_waiting, _sending) = (_sending, _waiting);
@@ -194,7 +194,7 @@ internal sealed class SocketAssociation : AssociationHandle
         }
         catch (Exception cause) when (cause is TimeoutException || IsEnd(cause))
         {
-            // Close follows.
+            // The finally block closes the connection.
         }
         finally
         {

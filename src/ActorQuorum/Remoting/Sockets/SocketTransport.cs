@@ -11,7 +11,7 @@ using Akka.Remote.Transport;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>The transport between members for Akka.Remote. It uses plain TCP, or TLS in which both sides prove their membership.</summary>
+/// <summary>The Akka.Remote transport between members. It uses plain TCP or mutual TLS.</summary>
 internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport, IDisposable
 {
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(10);
@@ -43,7 +43,6 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     public SocketTransportOptions Options { get; }
 
-    /// <summary>The messages from peers that still wait for an actor.</summary>
     public InboundLoad Load { get; }
 
     public override bool IsResponsibleFor(Address remote) => true;
@@ -78,14 +77,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     public void Dispose() => _stopping.Dispose();
 
-    /// <summary>Logs a warning, at most once every ten seconds for each kind and host.</summary>
-    /// <param name="kind">The kind of warning.</param>
-    /// <param name="peer">The other side.</param>
-    /// <param name="text">The message.</param>
-    /// <param name="periods">The minimum time between two equal warnings, in units of ten seconds.</param>
+    /// <summary>Logs a warning, at most once per kind and host within the given number of warning periods.</summary>
     public void Warn(string kind, Address peer, string text, int periods = 1)
     {
-        // The other side has a new port for each connection.
+        // Ignore the port, because the peer uses a new one for each connection.
         if (_throttle.Allows($"{kind} {peer.Host}", periods)) _log.Warning(text);
     }
 
@@ -93,10 +88,13 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     private void OnReload(Exception? problem)
     {
-        if (problem is not null) _log.Warning("The certificates for peers have changed, but cannot be used. The previous ones stay: {0}", problem.Message);
+        if (problem is null) return;
+        _log.Warning(
+            "The certificates for peers have changed, but cannot be used. The previous certificates remain in use: {0}",
+            problem.Message);
     }
 
-    /// <summary>Without TLS, anybody can act as a member. So listening beyond this machine must be allowed in the configuration.</summary>
+    /// <summary>Without TLS, anyone can impersonate a member, so a non-loopback address requires an explicit opt-in.</summary>
     private void CheckStrangers(Socket listening)
     {
         var address = (IPEndPoint)listening.LocalEndPoint!;
@@ -105,8 +103,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         {
             listening.Dispose();
             throw new InsecurePeersException(
-                $"Peers need TLS at {address}, because others could act as members there. "
-                + "Set akka.remote.socket.tls (docs/guides/secure-a-cluster.md), or actorquorum.peers.insecure = true if only members can reach this port.");
+                $"Peers need TLS at {address}, because anyone who can reach it could act as a member. "
+                + "Set akka.remote.socket.tls (docs/guides/secure-a-cluster.md), "
+                + "or actorquorum.peers.insecure = true if only members can reach this port.");
         }
 
         _log.Warning("Peers do not use TLS: everybody who can reach {0} can join, or act as a member. Protect this port.", address);
@@ -144,7 +143,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             {
                 var secured = new SslStream(stream);
                 stream = secured;
-                await secured.AuthenticateAsClientAsync(_identity.Current.ForDialler(host, reason => refusal = reason), dialling.Token).ConfigureAwait(false);
+                var tls = _identity.Current.ForDialler(host, reason => refusal = reason);
+                await secured.AuthenticateAsClientAsync(tls, dialling.Token).ConfigureAwait(false);
             }
 
             return Open(stream, new FrameBuffer(stream), remoteAddress);
@@ -153,7 +153,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         {
             await stream.DisposeAsync().ConfigureAwait(false);
             var problem = $"the TLS handshake failed ({refusal ?? cause.Message.TrimEnd('.')}).";
-            if (cause is AuthenticationException) Warn($"dial {at}", remoteAddress, $"Cannot connect to {at}: {problem}", LogThrottle.ForeignPeriods);
+            if (cause is AuthenticationException)
+                Warn($"dial {at}", remoteAddress, $"Cannot connect to {at}: {problem}", LogThrottle.ForeignPeriods);
             throw new InvalidAssociationException(problem, cause);
         }
     }
@@ -180,11 +181,11 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         }
         catch (OperationCanceledException)
         {
-            // The system stops.
+            // The actor system is shutting down.
         }
     }
 
-    /// <summary>Accepts a connection after it has proved itself and sent its first frame. Until then it costs Akka nothing.</summary>
+    /// <summary>Passes a connection to Akka only after the peer has authenticated and sent its first frame.</summary>
     private async Task GreetAsync(Socket socket, IAssociationEventListener listener)
     {
         Stream stream = new NetworkStream(socket, ownsSocket: true);
@@ -197,13 +198,14 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         string? refusal = null;
         try
         {
-            if (!HasRoomFor(remote)) throw new IOException($"{Options.Connections} connections are open already");
+            if (!HasRoomFor(remote)) throw new IOException($"{Options.Connections} connections are already open");
             PeerSockets.Tune(socket, Options.StallTimeout);
             if (_identity is not null)
             {
                 var secured = new SslStream(stream);
                 stream = secured;
-                await secured.AuthenticateAsServerAsync(_identity.Current.ForListener(reason => refusal = reason), greeting.Token).ConfigureAwait(false);
+                var tls = _identity.Current.ForListener(reason => refusal = reason);
+                await secured.AuthenticateAsServerAsync(tls, greeting.Token).ConfigureAwait(false);
             }
 
             received = new FrameBuffer(stream);
@@ -216,7 +218,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             listener.Notify(new InboundAssociation(Open(stream, received, remote)));
             _backoff.Reset();
         }
-#pragma warning disable CA1031 // Whatever a stranger sends ends its connection and nothing else.
+#pragma warning disable CA1031 // Bad input from an unknown peer must affect only its own connection.
         catch (Exception cause)
 #pragma warning restore CA1031
         {
@@ -225,7 +227,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             if (_stopping.IsCancellationRequested) return;
             var reason = refusal ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
             var periods = refusal is null ? 1 : LogThrottle.ForeignPeriods;
-            Warn(refusal is null ? cause.GetType().Name : "certificate", remote, $"Closed a connection from {caller}: {reason.TrimEnd('.')}.", periods);
+            var kind = refusal is null ? cause.GetType().Name : "certificate";
+            Warn(kind, remote, $"Closed a connection from {caller}: {reason.TrimEnd('.')}.", periods);
         }
         finally
         {
@@ -234,13 +237,14 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     /// <summary>
-    /// Whether one more connection is allowed. At the limit, the host with the most connections loses one, so that one host cannot keep out
-    /// the others.
+    /// Returns whether another connection is allowed. At the limit, closes a connection of the host that has the most, so that a
+    /// single host cannot lock out the others.
     /// </summary>
     private bool HasRoomFor(Address remote)
     {
         if (_open.Count < Options.Connections) return true;
-        if (_open.Keys.GroupBy(association => association.RemoteAddress.Host).MaxBy(host => host.Count()) is not { } busiest || busiest.Key == remote.Host) return false;
+        var busiest = _open.Keys.GroupBy(association => association.RemoteAddress.Host).MaxBy(host => host.Count());
+        if (busiest is null || busiest.Key == remote.Host) return false;
         busiest.First().Close(DisassociateInfo.Unknown);
         return true;
     }

@@ -5,7 +5,7 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>A member's certificate, and the one authority whose certificates prove membership.</summary>
+/// <summary>A member's certificate, and the certificate authority (CA) that issues certificates to members.</summary>
 internal sealed class TlsIdentity
 {
     private const string Section = "akka.remote.socket.tls";
@@ -19,20 +19,22 @@ internal sealed class TlsIdentity
         _authorities = authorities;
     }
 
-    /// <summary>Reads the certificates. They are read again after their files have changed.</summary>
-    /// <param name="config">The section <c>tls</c>.</param>
-    /// <param name="onReload">Called after the files have changed, with the reason if they cannot be used.</param>
+    /// <summary>Loads the certificates, and reloads them whenever their files change.</summary>
+    /// <param name="config">The <c>tls</c> section.</param>
+    /// <param name="onReload">Called after each reload, with the exception if the reload failed.</param>
     /// <returns>Null if TLS is off.</returns>
     /// <exception cref="InvalidOperationException">The settings contradict each other.</exception>
     /// <exception cref="IOException">A certificate is missing or unreadable.</exception>
     public static ReloadedFiles<TlsIdentity>? Load(Config config, Action<Exception?> onReload)
     {
-        var (path, key, password) = (config.GetString("certificate.path"), config.GetString("certificate.key"), config.GetString("certificate.password"));
+        var path = config.GetString("certificate.path");
+        var key = config.GetString("certificate.key");
+        var password = config.GetString("certificate.password");
         if (!config.GetBoolean("enabled"))
         {
-            // A user who configures a certificate does not want to send plain text.
+            // A certificate with TLS turned off is most likely a mistake, so do not silently send plaintext.
             if (string.IsNullOrEmpty(path)) return null;
-            throw new InvalidOperationException($"{Section}.certificate.path is given, but TLS is off: set {Section}.enabled = on.");
+            throw new InvalidOperationException($"{Section}.certificate.path is set, but TLS is off: set {Section}.enabled = on.");
         }
 
         var files = new[] { path, key, config.GetString("authority.path") }.Where(file => !string.IsNullOrEmpty(file));
@@ -44,8 +46,8 @@ internal sealed class TlsIdentity
     }
 
     /// <summary>
-    /// Returns the options for an outgoing connection. This side shows its certificate, and requires one from the authority for the host
-    /// that it connects to.
+    /// Returns the options for an outgoing connection. This node presents its certificate, and requires the peer to present one
+    /// that the CA issued for the host.
     /// </summary>
     /// <param name="host">The host.</param>
     /// <param name="refused">Called with the reason if the other side's certificate is refused.</param>
@@ -55,11 +57,13 @@ internal sealed class TlsIdentity
         ClientCertificateContext = _own,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) => IsAccepted(
-            Validate(certificate, chain) ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? $"its certificate is not valid for {host}" : null), refused),
+            Validate(certificate, chain)
+                ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? $"its certificate is not valid for {host}" : null),
+            refused),
     };
 
     /// <summary>
-    /// Returns the options for an incoming connection. This side shows its certificate, and requires one from the authority.
+    /// Returns the options for an incoming connection. Both sides must present a certificate issued by the CA.
     /// </summary>
     /// <param name="refused">Called with the reason if the other side's certificate is refused.</param>
     public SslServerAuthenticationOptions ForListener(Action<string> refused) => new()
@@ -77,33 +81,35 @@ internal sealed class TlsIdentity
     }
 
     /// <summary>
-    /// Returns why a certificate does not prove membership, or null if it does. The authority must have signed it, directly or through
-    /// intermediate authorities that the peer showed.
+    /// Returns why a certificate does not prove membership, or null if it does. The CA must have signed it, either directly or
+    /// through intermediate certificates that the peer presented.
     /// </summary>
     private string? Validate(X509Certificate? certificate, X509Chain? shown)
     {
-        if (certificate is not X509Certificate2 member) return "it shows no certificate";
+        if (certificate is not X509Certificate2 member) return "it presented no certificate";
 
-        // SslStream demands that a caller's certificate is one of a client. Members are servers, and users are not members.
+        // SslStream checks a connecting peer for the client authentication usage, which users' certificates have. Build a separate
+        // chain that requires server authentication, so that a user cannot pose as a member.
         using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(_authorities) };
         chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ServerPurpose);
         if (shown is not null) chain.ChainPolicy.ExtraStore.AddRange(shown.ChainPolicy.ExtraStore);
         return chain.Build(member) ? null : CertificateFile.Explain(
-            member, chain, "its certificate is a user's, not a member's", "its certificate is not signed by the authority of this cluster");
+            member, chain, "its certificate is a user's, not a member's",
+            "its certificate is not signed by this cluster's certificate authority");
     }
 
     private static T Read<T>(Config config, string key, Func<string, T> read)
     {
         var path = config.GetString(key);
         if (string.IsNullOrEmpty(path))
-            throw new IOException($"{Section}.{key} is missing: TLS needs this member's certificate and the authority's.");
+            throw new IOException($"{Section}.{key} is missing: TLS needs this member's certificate and the CA certificate.");
         try
         {
             return read(path);
         }
         catch (Exception cause) when (CertificateFile.IsUnreadable(cause))
         {
-            // Without an inner exception: Akka wraps this one, and the innermost message is shown.
+            // Omit the inner exception, because Akka wraps this exception and only the innermost message is displayed.
             throw new IOException($"{Section}.{key} cannot be read from \"{path}\": {cause.Message}");
         }
     }

@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Storage;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
-/// <summary>Runs a SnapshotActor alone on a simulated disk. Disk work takes no time unless the test holds it.</summary>
+/// <summary>Runs a SnapshotActor in isolation on a simulated disk. Disk work completes immediately unless the test blocks it.</summary>
 internal sealed class SnapshotActorRig
 {
     private readonly ActorRig _rig = new();
@@ -25,7 +25,8 @@ internal sealed class SnapshotActorRig
         Snapshots = new(Disk, SnapshotRig.Directory, SnapshotRig.ClusterId);
         Context.Snapshots = _rig.Environment.Start("snapshots", () => new SnapshotActor(
             Snapshots, _thread, Context, _peers, new SnapshotOptions(),
-            new(SnapshotRig.ClusterId, "n1", SnapshotRig.Store(0), id => id.ToString(), _rig.Environment.Time, reserveBytes), Log, turnLimit: 1));
+            new(SnapshotRig.ClusterId, "n1", SnapshotRig.Store(0), id => id.ToString(), _rig.Environment.Time, reserveBytes),
+            Log, turnLimit: 1));
     }
 
     public static MemberId Second { get; } = new(2);
@@ -54,7 +55,7 @@ internal sealed class SnapshotActorRig
     /// <summary>Sends a message to the SnapshotActor, and runs all work that follows.</summary>
     public void Tell(object message) => _rig.Tell(Context.Snapshots, message);
 
-    /// <summary>Returns a snapshot, and its offer from a leader in term 4.</summary>
+    /// <summary>Returns the bytes of a snapshot and the offer that a leader in term 4 sends for it.</summary>
     public static (SnapshotOffer Offer, byte[] Bytes) Sendable()
     {
         var leader = new SnapshotActorRig();
@@ -64,9 +65,10 @@ internal sealed class SnapshotActorRig
         return (leader.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First(), leader.Disk.Bytes(kept.Path));
     }
 
-    public static SnapshotChunk Chunk(ulong transfer, long offset, byte[] bytes) => new(transfer, offset, SnapshotChunks.CrcOf(offset, bytes), bytes);
+    public static SnapshotChunk Chunk(ulong transfer, long offset, byte[] bytes) =>
+        new(transfer, offset, SnapshotChunks.CrcOf(offset, bytes), bytes);
 
-    /// <summary>Creates an existing snapshot up to entry 9.</summary>
+    /// <summary>Writes a snapshot up to entry 9 directly to disk, bypassing the actor.</summary>
     public SnapshotFile Keep() => SnapshotRig.Take(Snapshots, SnapshotRig.Head(9), SnapshotRig.Store(9));
 
     public void Take(long index, int puts = 9) => Tell(new TakeSnapshot(SnapshotRig.Store(puts).Capture(), SnapshotRig.Metadata(index)));

@@ -13,7 +13,7 @@ public sealed class SnapshotActorTests
     private readonly SnapshotActorRig _rig = new();
 
     [Fact]
-    public void An_offer_of_a_former_leader_does_not_replace_a_newer_transfer()
+    public void An_offer_from_a_former_leader_does_not_replace_a_newer_transfer()
     {
         _rig.Ask(SnapshotActorRig.Third, Offer(OtherTransfer, term: 5)).Receipt.ShouldBe(SnapshotReceipt.Wanted);
         _rig.Ask(SnapshotActorRig.Third, Chunk(OtherTransfer, 0)).Offset.ShouldBe(10);
@@ -32,7 +32,7 @@ public sealed class SnapshotActorTests
     }
 
     [Fact]
-    public void An_offer_of_a_newer_leader_replaces_the_transfer()
+    public void An_offer_from_a_newer_leader_replaces_the_transfer()
     {
         _rig.Ask(SnapshotActorRig.Second, Offer(FirstTransfer, term: 4));
         _rig.Ask(SnapshotActorRig.Third, Offer(OtherTransfer, term: 5)).Receipt.ShouldBe(SnapshotReceipt.Wanted);
@@ -49,7 +49,7 @@ public sealed class SnapshotActorTests
         _rig.Tell(new WithdrawSnapshot(SnapshotActorRig.Second));
         _rig.Pass(TimeSpan.FromSeconds(20));
         _rig.TakeSent().ShouldBeEmpty();
-        _rig.Election.ShouldBeEmpty("the core no longer waits for it");
+        _rig.Election.ShouldBeEmpty("the core no longer waits for the transfer");
         _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
     }
 
@@ -72,7 +72,7 @@ public sealed class SnapshotActorTests
         var (offer, bytes) = SnapshotActorRig.Sendable();
         _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Wanted);
         _rig.Ask(SnapshotActorRig.Second, SnapshotActorRig.Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
-        _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived, "not judged yet");
+        _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived, "the core has not accepted the snapshot yet");
         _rig.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
         _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         _rig.Storage.OfType<InstallState>().Count().ShouldBe(1);

@@ -3,7 +3,7 @@ using ActorQuorum.Actors.Storage;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
-/// <summary>Callers share exported snapshots. Their number, duration and disk space are limited.</summary>
+/// <summary>Callers share exported snapshots. Exports are limited in number, duration and disk space.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotExportTests
 {
@@ -21,7 +21,7 @@ public sealed class SnapshotExportTests
     }
 
     [Fact]
-    public void A_caller_during_a_snapshot_gets_the_next_one()
+    public void A_caller_that_arrives_during_a_snapshot_gets_the_next_snapshot()
     {
         var first = Ask();
         _rig.HoldDisk();
@@ -43,7 +43,7 @@ public sealed class SnapshotExportTests
         var waiting = Ask(MaxCallers - 5);
         var refused = Ask();
         refused.Error.ShouldBe(QuorumError.Overloaded);
-        refused.Why!.ShouldContain("overloaded: 16 callers wait for a snapshot of n1 or read one");
+        refused.Why!.ShouldContain("overloaded: 16 callers are already exporting a snapshot of n1");
         _rig.ReleaseDisk();
         Ask().Error.ShouldBe(QuorumError.Overloaded, "a caller that reads a snapshot counts too");
 
@@ -104,7 +104,7 @@ public sealed class SnapshotExportTests
     }
 
     [Fact]
-    public void An_old_snapshot_is_taken_from_its_readers_when_the_disk_has_no_room()
+    public void The_export_of_an_old_snapshot_is_cancelled_when_the_disk_is_full()
     {
         var slow = Ask();
         _rig.Take(9);
@@ -114,14 +114,15 @@ public sealed class SnapshotExportTests
         _rig.Take(11);
         slow.Export.CutOff.IsCancellationRequested.ShouldBeTrue();
         Should.Throw<QuorumException>(() => slow.Export.Read(0, new byte[8])).Error.ShouldBe(QuorumError.NoSpace);
-        _rig.Log.Warnings.ShouldContain(line => line.Contains("cancels the export of its snapshot up to entry 9", StringComparison.Ordinal));
+        _rig.Log.Warnings.ShouldContain(
+            line => line.Contains("cancels the export of its snapshot up to entry 9", StringComparison.Ordinal));
         slow.Export.Dispose();
         _rig.Tell(SnapshotTick.Instance);
         _rig.Files.Count.ShouldBe(1, "its file is deleted");
     }
 
     [Fact]
-    public void An_old_snapshot_is_taken_from_its_readers_when_the_log_needs_its_reserve()
+    public void The_export_of_an_old_snapshot_is_cancelled_when_the_log_needs_its_reserve()
     {
         var slow = Ask();
         _rig.Take(9);

@@ -6,7 +6,7 @@ using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
-/// <summary>A follower checks everything that it receives, and accepts no snapshot that exceeds its free disk space.</summary>
+/// <summary>A follower validates everything it receives and refuses a snapshot that exceeds its free disk space.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotReceivingTests
 {
@@ -116,16 +116,19 @@ public sealed class SnapshotReceivingTests
     }
 
     [Fact]
-    public void An_abandoned_transfer_blocks_no_other_and_can_continue()
+    public void An_abandoned_transfer_stops_blocking_other_offers_and_can_be_resumed()
     {
         _rig.Ask(Second, Offer(100) with { Term = 9 });
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
         _rig.Pass(TimeSpan.FromSeconds(29));
-        _rig.Ask(Third, Offer(50, Transfer + 1) with { Term = 8 }).Receipt.ShouldBe(SnapshotReceipt.Refused, "the other transfer can start");
+        _rig.Ask(Third, Offer(50, Transfer + 1) with { Term = 8 }).Receipt
+            .ShouldBe(SnapshotReceipt.Refused, "the first transfer has not timed out yet");
         _rig.Pass(TimeSpan.FromSeconds(2));
         _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
-        _rig.Log.Infos.ShouldContain(line => line.Contains("has stopped sending its snapshot", StringComparison.Ordinal) && line.Contains("10 of 100 bytes", StringComparison.Ordinal));
+        _rig.Log.Infos.ShouldContain(line =>
+            line.Contains("is no longer receiving the snapshot", StringComparison.Ordinal)
+            && line.Contains("10 of 100 bytes", StringComparison.Ordinal));
         _rig.Ask(Third, Offer(100) with { Term = 8 }).Offset.ShouldBe(10);
         _rig.Ask(Third, Chunk(Transfer, 10, new byte[10])).Offset.ShouldBe(20);
     }
@@ -143,7 +146,7 @@ public sealed class SnapshotReceivingTests
     }
 
     [Fact]
-    public void Each_message_of_the_sender_keeps_the_transfer_alive()
+    public void Each_message_from_the_sender_keeps_the_transfer_alive()
     {
         _rig.Ask(Second, Offer(100));
         for (var offset = 0; offset < 50; offset += 10)
@@ -169,7 +172,10 @@ public sealed class SnapshotReceivingTests
         _rig.Disk.Bytes(_rig.Snapshots.PathOf(9)).ShouldBe(bytes);
     }
 
-    /// <summary>The disk loses the pages of a failed flush, but they can still be read, and the next flush reports no error.</summary>
+    /// <summary>
+    /// After a failed flush the pages never reach the disk. They remain readable from the cache, and the next flush reports no
+    /// error.
+    /// </summary>
     [Fact]
     public void After_a_failed_flush_a_snapshot_is_received_again_from_the_start()
     {

@@ -6,7 +6,7 @@ using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
-/// <summary>No answer of a follower can make a transfer last for ever.</summary>
+/// <summary>A transfer always ends, no matter how the follower responds.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotSendingTests
 {
@@ -27,7 +27,7 @@ public sealed class SnapshotSendingTests
         _rig.Files.ShouldHaveSingleItem("the snapshot is no longer kept for the transfer").ShouldContain("12");
     }
 
-    /// <summary>Heartbeats use the same connection, and wait behind them.</summary>
+    /// <summary>Heartbeats share the connection, so they queue behind the chunks.</summary>
     [Fact]
     public void At_most_256_KiB_are_sent_without_an_answer()
     {
@@ -61,7 +61,7 @@ public sealed class SnapshotSendingTests
             _rig.Pass(TimeSpan.FromSeconds(1));
         }
 
-        Failures.ShouldBe(0, "it got further");
+        Failures.ShouldBe(0, "the transfer made progress");
         Say(offer, 10);
         _rig.Pass(TimeSpan.FromSeconds(2));
         Failures.ShouldBe(1);
@@ -141,7 +141,7 @@ public sealed class SnapshotSendingTests
     }
 
     [Fact]
-    public void Damage_in_transit_does_not_discredit_the_snapshot()
+    public void Corruption_in_transit_does_not_mark_the_snapshot_as_damaged()
     {
         var offer = Begin();
         Say(offer, 0);
@@ -151,12 +151,12 @@ public sealed class SnapshotSendingTests
             _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 10, SnapshotReceipt.Damaged, "a checksum does not match"));
         }
 
-        Failures.ShouldBe(1, "a transfer fails after five repetitions");
+        Failures.ShouldBe(1, "a transfer fails after five retries");
         _rig.Log.Errors.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_follower_cannot_forge_a_line_of_the_log()
+    public void A_follower_cannot_forge_a_log_line()
     {
         var offer = Begin();
         _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Damaged, "one\ntwo"));
@@ -177,7 +177,8 @@ public sealed class SnapshotSendingTests
 
     private SnapshotOffer Offered() => _rig.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First();
 
-    private void Say(SnapshotOffer offer, long offset) => _rig.Hear(Second, new SnapshotProgress(offer.Transfer, offset, SnapshotReceipt.Wanted));
+    private void Say(SnapshotOffer offer, long offset) =>
+        _rig.Hear(Second, new SnapshotProgress(offer.Transfer, offset, SnapshotReceipt.Wanted));
 
     /// <summary>The member receives the whole snapshot and rejects it.</summary>
     private void Spoil(SnapshotOffer offer)

@@ -60,7 +60,7 @@ public sealed class AkkaSectionTests : IDisposable
     [InlineData("akka.remote.socket.tls.enable = on", "did you mean 'akka.remote.socket.tls.enabled'?")]
     [InlineData("akka.remote = on", "akka.remote must be an object")]
     [InlineData("akka.remote.untrusted-mode { on = true }", "akka.remote.untrusted-mode must be a value, but is an object")]
-    public void A_typing_error_is_reported_with_its_line(string text, string problem)
+    public void A_typo_is_reported_with_its_line(string text, string problem)
     {
         var error = Should.Throw<ConfigurationException>(() => Load(text));
         error.Message.ShouldContain(problem);

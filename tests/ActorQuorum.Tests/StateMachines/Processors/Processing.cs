@@ -24,7 +24,8 @@ internal sealed class Processing
     public CommandResult Apply(ReadOnlyMemory<byte> command) => Store.Apply(++_index, command);
 
     public void Put(string key, string value) => Apply(
-        Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) })).Code.ShouldBe(0);
+        Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) }))
+        .Code.ShouldBe(0);
 
     public KeyValue? Find(string key, long revision = 0)
     {

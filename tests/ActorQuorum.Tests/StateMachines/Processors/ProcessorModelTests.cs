@@ -4,7 +4,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.StateMachines.Processors;
 
-/// <summary>Compares random commands with a simple dictionary.</summary>
+/// <summary>Runs random commands against the store and against a dictionary that serves as the model.</summary>
 [Trait("Row", "CO-2")]
 public sealed class ProcessorModelTests
 {
@@ -15,7 +15,7 @@ public sealed class ProcessorModelTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Two_nodes_with_the_same_commands_have_the_data_of_a_dictionary(int seed)
+    public void Two_nodes_that_apply_the_same_commands_match_the_model(int seed)
     {
         var (one, other) = (new Processing(("script", Play)), new Processing(("script", Play)));
         var model = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -29,7 +29,8 @@ public sealed class ProcessorModelTests
 
             var (result, same) = (one.Run("script", script), other.Run("script", script));
 
-            (result.Code == 0, result.Error, result.Revision).ShouldBe((isKept, same.Error, same.Revision), $"seed {seed}, command {i}: {script}");
+            (result.Code == 0, result.Error, result.Revision)
+                .ShouldBe((isKept, same.Error, same.Revision), $"seed {seed}, command {i}: {script}");
             if (isKept) new Bytes(result.Payload).ToString().ShouldBe(answer, $"seed {seed}, command {i}: {script}");
         }
 
@@ -61,7 +62,11 @@ public sealed class ProcessorModelTests
                 case 'p': store.Put(key, rest); break;
                 case 'd': answers.Add(store.Delete(key).ToString()); break;
                 case 'g': answers.Add(store.Get(key)?.ToString() ?? "-"); break;
-                case 'r': answers.Add(string.Join(';', store.Range(StoreRange.Between(key, "k" + rest)).Select(pair => $"{pair.Key}={pair.Value}"))); break;
+                case 'r':
+                    answers.Add(string.Join(';', store
+                        .Range(StoreRange.Between(key, "k" + rest))
+                        .Select(pair => $"{pair.Key}={pair.Value}")));
+                    break;
                 case 'c': answers.Add(store.Count(StoreRange.StartingWith("k1")).ToString(CultureInfo.InvariantCulture)); break;
                 default: throw new InvalidOperationException("as the script says");
             }
@@ -86,7 +91,10 @@ public sealed class ProcessorModelTests
                         .Where(pair => string.CompareOrdinal(pair.Key, key) >= 0 && string.CompareOrdinal(pair.Key, "k" + rest) < 0)
                         .Select(pair => $"{pair.Key}={pair.Value}")));
                     break;
-                case 'c': answers.Add(store.Keys.Count(stored => stored.StartsWith("k1", StringComparison.Ordinal)).ToString(CultureInfo.InvariantCulture)); break;
+                case 'c':
+                    var count = store.Keys.Count(stored => stored.StartsWith("k1", StringComparison.Ordinal));
+                    answers.Add(count.ToString(CultureInfo.InvariantCulture));
+                    break;
                 default:
                     answer = "";
                     return false;

@@ -135,7 +135,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void A_command_over_a_limit_fails_although_its_handler_ignores_the_exception()
+    public void A_command_that_exceeds_a_limit_fails_even_if_its_handler_swallows_the_exception()
     {
         static Bytes Swallow(Action work)
         {
@@ -274,7 +274,8 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void The_processors_of_a_node_are_sorted_by_name() => ((IStateMachine)new Processing(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
+    public void The_processors_of_a_node_are_sorted_by_name() =>
+        ((IStateMachine)new Processing(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
 
     [Fact]
     public void The_number_of_processors_is_limited()
@@ -288,7 +289,7 @@ public sealed class ProcessorTests
     }
 
     [Fact]
-    public void A_handler_that_sends_a_request_fails_at_once_and_the_next_one_can_run()
+    public void A_handler_that_sends_a_request_fails_immediately_and_the_next_one_can_run()
     {
         Exception? seen = null;
         var processing = new Processing(("ask", (store, _) =>
@@ -301,7 +302,7 @@ public sealed class ProcessorTests
 
         processing.Run("ask").Code.ShouldBe(Failed);
 
-        seen.ShouldBeOfType<InvalidOperationException>().Message.ShouldContain("A processor asked a node");
+        seen.ShouldBeOfType<InvalidOperationException>().Message.ShouldContain("A processor cannot send requests");
         processing.Find("k").ShouldBeNull();
         ProcessorRun.RefuseWithin();
     }
@@ -324,7 +325,7 @@ public sealed class ProcessorTests
     [InlineData("a-name-that-is-much-too-long-to-stand-in-a-log-line-as-it-is-12345")]
     public void An_invalid_name_is_refused_everywhere(string name)
     {
-        ProcessorSet.ValidateName(name)!.ShouldContain("A processor's name has 1 to 64");
+        ProcessorSet.ValidateName(name)!.ShouldContain("A processor's name must have 1 to 64");
         Should.Throw<ArgumentException>(() => new QuorumBuilder().AddProcessor(name, (_, _) => default));
         new Processing().Run(name).Code.ShouldBe(3);
     }
@@ -333,11 +334,12 @@ public sealed class ProcessorTests
     public void A_processor_cannot_be_added_twice()
     {
         var builder = new QuorumBuilder().AddProcessor("a", (_, _) => default);
-        Should.Throw<ArgumentException>(() => builder.AddProcessor("a", (_, _) => default)).Message.ShouldContain("The processor 'a' was already added");
+        Should.Throw<ArgumentException>(() => builder.AddProcessor("a", (_, _) => default))
+            .Message.ShouldContain("The processor 'a' was already added");
     }
 
     [Fact]
-    public void A_damaged_command_gives_a_result()
+    public void A_damaged_command_returns_an_error_instead_of_throwing()
     {
         var processing = new Processing(("a", (_, _) => default));
         foreach (var bytes in new byte[][] { [1, 6], [1, 6, 0x0A], [1, 6, 0x0A, 200], [1, 6, 0x12, 1, 1], [1, 6, 0xFF, 0xFF] })
@@ -351,7 +353,8 @@ public sealed class ProcessorTests
     [Fact]
     public void A_command_is_encoded_with_protobuf()
     {
-        ProcessFields.Encode("ab", "xyz"u8).ToArray().ShouldBe([3, 6, 0x0A, 2, (byte)'a', (byte)'b', 0x12, 3, .. Encoding.UTF8.GetBytes("xyz")]);
+        ProcessFields.Encode("ab", "xyz"u8).ToArray()
+            .ShouldBe([3, 6, 0x0A, 2, (byte)'a', (byte)'b', 0x12, 3, .. Encoding.UTF8.GetBytes("xyz")]);
         ProcessFields.Read(ProcessFields.Encode("ab", "xyz"u8)[2..], out var fields).ShouldBeNull();
         (fields.Name, new Bytes(fields.Payload)).ShouldBe(("ab", "xyz"));
     }

@@ -43,7 +43,7 @@ public sealed class TxnModelTests
     }
 
     [Fact]
-    public void A_transaction_with_too_large_an_answer_changes_nothing()
+    public void A_transaction_whose_answer_is_too_large_changes_nothing()
     {
         var undone = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 80).ToArbitrary(), script =>

@@ -7,9 +7,7 @@ using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;
 
-/// <summary>
-/// Invalid transactions. Codes and texts are those of etcd 3.4.23 for the same requests, unless a comment says otherwise.
-/// </summary>
+/// <summary>Tests invalid transactions. Error codes and messages match etcd 3.4.23 unless a comment says otherwise.</summary>
 [Trait("Row", "RN-2")]
 public sealed class TxnRefusalTests
 {
@@ -130,7 +128,7 @@ public sealed class TxnRefusalTests
     }
 
     [Fact]
-    public void Of_several_errors_the_same_one_is_reported_as_by_etcd()
+    public void Errors_have_the_same_precedence_as_in_etcd()
     {
         Refused(NoKey, Do(Put(""), Nested([.. Enumerable.Repeat(Get("r"), 128)])));
         Refused(TooMany, Do(Nested([.. Enumerable.Repeat(Get("r"), 128)]), Put("")));

@@ -91,7 +91,7 @@ public sealed class TxnTests
     [InlineData(nameof(CompareResult.Less), 2, false)]
     [InlineData(nameof(CompareResult.NotEqual), 3, true)]
     [InlineData(nameof(CompareResult.NotEqual), 2, false)]
-    public void The_number_of_the_key_is_on_the_left_of_a_comparison(string resultName, long number, bool expected)
+    public void The_stored_field_is_the_left_operand_of_a_comparison(string resultName, long number, bool expected)
     {
         var result = Enum.Parse<CompareResult>(resultName);
 
@@ -110,7 +110,7 @@ public sealed class TxnTests
     [InlineData(nameof(CompareResult.Greater), false)]
     [InlineData(nameof(CompareResult.Less), false)]
     [InlineData(nameof(CompareResult.NotEqual), false)]
-    public void A_missing_key_has_zeros_and_no_value(string resultName, bool expected)
+    public void A_missing_key_compares_as_zero_and_fails_every_value_comparison(string resultName, bool expected)
     {
         var result = Enum.Parse<CompareResult>(resultName);
         Succeeds(Version("no", result, 0)).ShouldBe(expected);
@@ -154,12 +154,13 @@ public sealed class TxnTests
     }
 
     [Fact]
-    public void A_value_for_another_target_counts_as_zero_and_an_unknown_target_is_true()
+    public void A_mismatched_operand_counts_as_zero_and_an_unknown_target_compares_as_equal()
     {
         Run(Do(Put("a", "x")), 2);
         Succeeds(new Compare { Key = Bytes("a"), Target = CompareTarget.Mod, Version = 2 }).ShouldBeFalse();
         Succeeds(new Compare { Key = Bytes("a"), Target = CompareTarget.Mod, Version = 2, Result = CompareResult.Greater }).ShouldBeTrue();
-        Succeeds(new Compare { Key = Bytes("a"), Target = CompareTarget.Value, Version = 2, Result = CompareResult.NotEqual }).ShouldBeTrue();
+        Succeeds(new Compare { Key = Bytes("a"), Target = CompareTarget.Value, Version = 2, Result = CompareResult.NotEqual })
+            .ShouldBeTrue();
         Succeeds(new Compare { Key = Bytes("a"), Target = (CompareTarget)5, Version = 2 }).ShouldBeTrue();
         Succeeds(new Compare { Key = Bytes("a"), Target = (CompareTarget)5, Result = CompareResult.Less }).ShouldBeFalse();
         Succeeds(new Compare { Key = Bytes("a"), Result = (CompareResult)4, Version = 7 }).ShouldBeTrue();
@@ -167,7 +168,7 @@ public sealed class TxnTests
     }
 
     [Fact]
-    public void A_range_reads_the_revision_before_the_txns_own_writes()
+    public void A_range_can_read_a_revision_from_before_the_transaction()
     {
         Run(Do(Put("a", "1")), 2);
         Run(Do(Put("a", "2"), Get("a"), Get("a", revision: 2), Get("a", revision: 1)), 3)

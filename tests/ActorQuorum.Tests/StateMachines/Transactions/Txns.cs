@@ -5,10 +5,10 @@ using static ActorQuorum.KeyValues.Etcd.Compare.Types;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;
 
-/// <summary>Short forms of transactions and their answers.</summary>
+/// <summary>Shorthand for building transactions and formatting their responses.</summary>
 internal static class Txns
 {
-    /// <summary>The range_end of a range from the first key to the end.</summary>
+    /// <summary>The range_end that selects the start key and all keys after it.</summary>
     public const string ToTheEnd = "\0";
 
     public static ByteString Bytes(string text) => ByteString.CopyFrom(text, Encoding.Latin1);
@@ -23,7 +23,7 @@ internal static class Txns
     public static RequestOp Nested(Compare[] compares, RequestOp[] success, params RequestOp[] failure) =>
         new() { RequestTxn = Txn(compares, success, failure) };
 
-    /// <summary>A nested transaction with an empty first branch.</summary>
+    /// <summary>A nested transaction with an empty success branch.</summary>
     public static RequestOp Else(params RequestOp[] operations) => Nested([], [], operations);
 
     public static RequestOp Put(string key, string value = "v", bool wantsPrevious = false, long lease = 0) =>
@@ -51,7 +51,7 @@ internal static class Txns
         new() { Key = Bytes(key), RangeEnd = Bytes(rangeEnd), Target = CompareTarget.Lease, Result = result, Lease = lease };
 
     /// <summary>
-    /// The answer in one line. A key is written as key=value/create/mod/version, and @ precedes the revision of a header.
+    /// Formats a response as one line. A key appears as key=value/create/mod/version, and a header's revision follows an @.
     /// </summary>
     public static string Say(TxnResponse response) =>
         $"{(response.Succeeded ? "then" : "else")}{string.Concat(response.Responses.Select(part => "; " + Say(part)))}";
