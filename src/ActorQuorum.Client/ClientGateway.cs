@@ -11,10 +11,8 @@ using Grpc.Core;
 namespace ActorQuorum.Client;
 
 /// <summary>
-/// Sends the requests of a store over etcd's API. The commands of a store contain etcd's own messages, so only the method must be found.
+/// Sends store requests over etcd's API. Store commands already contain etcd's messages, so this class only selects the gRPC method.
 /// </summary>
-/// <param name="endpoints">The nodes.</param>
-/// <param name="timeout">The time for a request at all nodes together.</param>
 internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) : IStoreGateway
 {
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
@@ -26,7 +24,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private static readonly Method<ByteString, ByteString> s_timeToLive = EtcdMethods.Encoded("Lease", "LeaseTimeToLive");
     private static readonly Method<ByteString, ByteString> s_leases = EtcdMethods.Encoded("Lease", "LeaseLeases");
 
-    // A field that is added at the end of a message replaces an earlier one: RangeRequest.serializable.
+    // Encodes RangeRequest.serializable = true. It can be appended to a request, because in protobuf the last value of a field wins.
     private static readonly byte[] s_serializable = [7 << 3, 1];
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
@@ -59,21 +57,27 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         };
     }
 
-    public async IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = new WatchCreateRequest
         {
-            Key = UnsafeByteOperations.UnsafeWrap(keys.Start), RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd), StartRevision = fromRevision, PrevKv = true,
+            Key = UnsafeByteOperations.UnsafeWrap(keys.Start),
+            RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
+            StartRevision = fromRevision,
+            PrevKv = true,
         };
         if (fromRevision == 0)
         {
-            // The revision is needed to continue at another node if the first one stops before there is a change.
+            // Get the current revision, so that the watch can resume on another node even before the first event.
             var latest = new RangeRequest { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true };
-            var now = await QueryAsync(Command.Encode(CommandKind.Range, latest), Consistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            var now = await QueryAsync(Command.Encode(CommandKind.Range, latest), Consistency.Linearizable, cancellationToken)
+                .ConfigureAwait(false);
             request.StartRevision = QuorumStore.Checked(now).Revision + 1;
         }
 
-        await using var responses = new ResumedWatch(endpoints, Timeout.InfiniteTimeSpan).ReadAsync(request, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using var responses = new ResumedWatch(endpoints, Timeout.InfiniteTimeSpan)
+            .ReadAsync(request, cancellationToken).GetAsyncEnumerator(cancellationToken);
         while (await NextAsync(responses).ConfigureAwait(false))
         {
             foreach (var revision in responses.Current.Events.GroupBy(change => change.Kv.ModRevision))
@@ -82,7 +86,9 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     }
 
     private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
-        Command.TryOpen(command, out var kind, out var request) ? (kind, request) : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
+        Command.TryOpen(command, out var kind, out var request)
+            ? (kind, request)
+            : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
 
     private static async Task<bool> NextAsync(IAsyncEnumerator<WatchResponse> responses)
     {
@@ -104,7 +110,8 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         var reader = new WireReader(answer.Span);
         while (reader.Next())
         {
-            if (reader.Tag == WireReader.TagOf(1, WireType.Length)) return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span).Revision;
+            if (reader.Tag == WireReader.TagOf(1, WireType.Length))
+                return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span).Revision;
             reader.Skip();
         }
 
@@ -115,7 +122,9 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     private Task<CommandResult> SendAsync(
         Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, bool isWrite, CancellationToken cancellationToken) =>
-        CallAsync((node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)), ReadAnswer, isWrite, cancellationToken);
+        CallAsync(
+            (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
+            ReadAnswer, isWrite, cancellationToken);
 
     private Task<CommandResult> KeepAliveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
@@ -123,7 +132,9 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         var id = lease.Id;
         return CallAsync(
             (node, options) => EtcdMethods.KeepAlive(node.Calls, id, options),
-            renewed => renewed.TTL > 0 ? new(0, null, renewed.Header.Revision, LeaseAnswers.Of(id, renewed.TTL)) : Refusal.NoSuchLease.At(renewed.Header.Revision),
+            renewed => renewed.TTL > 0
+                ? new(0, null, renewed.Header.Revision, LeaseAnswers.Of(id, renewed.TTL))
+                : Refusal.NoSuchLease.At(renewed.Header.Revision),
             isWrite: false,
             cancellationToken);
     }
@@ -135,7 +146,8 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     }
 
     private async Task<CommandResult> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, bool isWrite, CancellationToken cancellationToken)
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, bool isWrite,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -165,7 +177,8 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     private static string Explain(QuorumError error, CallFailedException e) => error switch
     {
-        QuorumError.NoLeader => $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
+        QuorumError.NoLeader =>
+            $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
         QuorumError.OutcomeUnknown => $"outcome unknown: {e.Address}: {e.Message}. The write may take effect, now or later.",
         _ => $"{e.Address}: {e.Message}",
     };

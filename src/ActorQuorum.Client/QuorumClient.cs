@@ -4,14 +4,14 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client;
 
 /// <summary>
-/// A client of a cluster, for programs without a node. If a node fails, the client uses another one. A write is repeated only if the first
-/// attempt certainly had no effect.
+/// A cluster client for programs that do not host a node. It fails over between nodes automatically. A write is retried only if the
+/// previous attempt is known to have had no effect.
 /// </summary>
 public sealed class QuorumClient : IDisposable
 {
     private readonly EndpointGroup _endpoints;
 
-    /// <summary>Creates a client. It connects at the first request.</summary>
+    /// <summary>Creates a client, which connects on the first request.</summary>
     /// <param name="endpoints">The nodes' client addresses: <c>host:port</c>, or <c>https://host:port</c> for TLS.</param>
     /// <exception cref="ArgumentException">An address is invalid, or there is none.</exception>
     public QuorumClient(params string[] endpoints)
@@ -19,13 +19,14 @@ public sealed class QuorumClient : IDisposable
     {
     }
 
-    /// <summary>Creates a client. It connects at the first request.</summary>
+    /// <summary>Creates a client, which connects on the first request.</summary>
     /// <param name="options">The settings.</param>
     /// <exception cref="ArgumentException">An address or a certificate is invalid, or there is no address.</exception>
     public QuorumClient(QuorumClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Endpoints.Count == 0) throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
+        if (options.Endpoints.Count == 0)
+            throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
         string[] addresses = [.. options.Endpoints.Select(AddressOf).Distinct()];
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
@@ -45,5 +46,6 @@ public sealed class QuorumClient : IDisposable
     public void Dispose() => _endpoints.Dispose();
 
     private static string AddressOf(string endpoint) => EndpointAddress.Parse(endpoint)
-        ?? throw new ArgumentException($"'{endpoint}' is not an endpoint: give host:port, such as 127.0.0.1:2391, or https://host:port.", nameof(endpoint));
+        ?? throw new ArgumentException(
+            $"'{endpoint}' is not an endpoint: use host:port, such as 127.0.0.1:2391, or https://host:port.", nameof(endpoint));
 }

@@ -15,7 +15,8 @@ internal static class ClientAddress
         var colon = address.LastIndexOf(':');
         if (colon <= 0 || !ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port))
         {
-            throw new ArgumentException($"The client address '{address}' must have the form host:port, such as 127.0.0.1:2379.", nameof(address));
+            throw new ArgumentException(
+                $"The client address '{address}' must have the form host:port, such as 127.0.0.1:2379.", nameof(address));
         }
 
         var host = address[..colon].Trim('[', ']');
@@ -37,13 +38,13 @@ internal static class ClientAddress
         catch (SocketException cause)
         {
             throw new IOException(
-                $"The host of the client address {address} is unknown ({cause.Message}). Correct the name, or give an IP address.", cause);
+                $"The host of the client address {address} is unknown ({cause.Message}). Correct the name, or use an IP address.", cause);
         }
     }
 
-    /// <summary>Creates the error for an address that cannot be used.</summary>
     public static IOException CannotListen(string kind, string address, Exception cause) =>
         cause.InnerException is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
-            ? new IOException($"The {kind} {address} is in use: another program listens there. Stop it, or give this node another {kind}.", cause)
-            : new IOException($"Cannot listen at the {kind} {address}: {cause.Message} Give this node an address of this machine.", cause);
+            ? new IOException(
+                $"The {kind} {address} is in use: another program is listening on it. Stop it, or configure a different {kind}.", cause)
+            : new IOException($"Cannot listen at the {kind} {address}: {cause.Message} Use one of this machine's addresses.", cause);
 }

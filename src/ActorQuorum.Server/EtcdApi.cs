@@ -15,11 +15,12 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server;
 
 /// <summary>
-/// etcd's API of a node over gRPC and JSON, and its pages. It answers the requests of <see cref="EtcdServer"/> or of a program's own Kestrel.
+/// A node's etcd API over gRPC and JSON, and its HTTP pages. Requests come from <see cref="EtcdServer"/> or from the host
+/// application's own Kestrel.
 /// </summary>
 internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 {
-    // A message can exceed the largest request by this size, as in grpc-go, because it has other fields too.
+    // As in grpc-go, a message may exceed the request size limit by this much, to allow for its other fields.
     private const int MessageOverheadBytes = 512 << 10;
 
     private readonly ServerServices _services;
@@ -29,18 +30,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly NodePages _pages;
     private readonly BrowserCheck _browsers;
 
-    /// <summary>Creates the API of a node.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="limits">Limits for requests.</param>
-    /// <param name="metrics">Where metrics are sent.</param>
-    /// <param name="server">Names of the node that requests can use.</param>
-    /// <param name="admin">The address for administrative calls, or null if they have none of their own.</param>
-    /// <param name="isTls">Whether clients use TLS at all nodes; null if they use what the current client uses.</param>
-    /// <param name="time">Measures how long clients take.</param>
-    /// <param name="log">Logs errors of the server.</param>
+    /// <summary>If <paramref name="isTls"/> is null, client URLs are reported with the scheme of the current request.</summary>
     public EtcdApi(
-        IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, bool? isTls, TimeProvider time,
-        ILogger log)
+        IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, bool? isTls,
+        TimeProvider time, ILogger log)
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         var leader = new LeaderRequirement(node, time);
@@ -56,14 +49,13 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     public MemoryBudget Budget { get; }
 
-    /// <summary>The metrics of client requests.</summary>
     public ServerInstruments Instruments => _metrics.Instruments;
 
-    /// <summary>The services of all requests. They need no scope, because there is one instance of each.</summary>
+    /// <summary>Shared by all requests. No scope is needed, because all services are singletons.</summary>
     public IServiceProvider RequestServices { get; set; }
 
     /// <summary>Passes a request to gRPC, to the JSON gateway or to a page.</summary>
-    /// <param name="context">The request. Its services must be those of this object.</param>
+    /// <param name="context">The request. It must use this object's <see cref="RequestServices"/>.</param>
     public async Task AnswerAsync(HttpContext context)
     {
         try
@@ -72,7 +64,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         }
         catch (Exception gone) when (IsGone(gone, context.RequestAborted))
         {
-            // The client has disconnected, so nobody needs an answer.
+            // The client has disconnected, so no response is needed.
         }
     }
 
@@ -94,7 +86,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var file = HttpMethods.IsGet(context.Request.Method) ? PageFile.Find(path) : null;
         var isGrpc = page is null && file is null && !isJson && HttpProtocol.IsHttp2(context.Request.Protocol);
 
-        // Only browsers send an Origin. They can call gRPC if the CORS policy of the program allows it.
+        // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
         if ((!isGrpc || context.Request.Headers.Origin.Count > 0) && _browsers.Refusal(context.Request) is { } refusal)
             return HttpReply.Failure(refusal).SendAsync(context);
         return isGrpc ? _grpc(context)

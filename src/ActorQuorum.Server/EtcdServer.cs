@@ -11,23 +11,23 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server;
 
-/// <summary>A node's server for clients. One port has etcd's v3 API over gRPC and JSON, and pages for health, version and metrics.</summary>
+/// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
-    // One connection must not use up all requests that a node accepts. But a client can wait for many locks at a time.
+    // Streams per connection: too few to exhaust the node's request limit, but enough for a client that waits for many locks.
     private const int MinStreams = 100;
     private const int ConnectionsToFill = 4;
 
-    // The bytes that a client can send before the server reads them, for each socket, HTTP/2 connection and HTTP/2 stream. The defaults add up
-    // to over 1 MiB, which is too much for thousands of connections. With smaller values, large puts from distant clients would take longer.
+    // How much unread data is buffered per socket, HTTP/2 connection and HTTP/2 stream. Kestrel's defaults total more than 1 MiB,
+    // which is too much for thousands of connections. Values smaller than these would slow down large puts over high-latency links.
     private const int ReadBufferBytes = 64 << 10;
     private const int ConnectionWindowBytes = 256 << 10;
     private const int StreamWindowBytes = 192 << 10;
 
-    // When the server stops, current calls have this time to end. Then their connections are closed.
+    // How long calls in progress may continue at shutdown before their connections are closed.
     private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300);
 
-    // A client sends its first line at once. A silent connection would only take the place of another one.
+    // Real clients send their first line immediately. A silent connection only wastes a connection slot.
     private static readonly TimeSpan s_firstLineTimeout = TimeSpan.FromSeconds(10);
 
     private readonly KestrelServer _kestrel;
@@ -54,16 +54,17 @@ public sealed class EtcdServer : IAsyncDisposable
     internal MemoryBudget Budget => _api.Budget;
 
     /// <summary>
-    /// Serves a node at the client address of its member, with the node's own settings. A local node has no such address, so the system
-    /// chooses a free port of 127.0.0.1 (see <see cref="Address"/>).
+    /// Starts a server at the node's configured client address. A local node has no client address, so the system chooses a free port
+    /// on 127.0.0.1 (see <see cref="Address"/>).
     /// </summary>
     /// <param name="node">The node.</param>
     /// <param name="options">The settings of the node.</param>
-    /// <param name="loggers">Where the server logs.</param>
+    /// <param name="loggers">The logger factory.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The listening server.</returns>
-    /// <exception cref="IOException">The address is in use, or does not belong to this machine, or a certificate cannot be used.</exception>
-    public static Task<EtcdServer> StartAsync(IQuorumNode node, NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken)
+    /// <exception cref="IOException">The address is in use or not on this machine, or a certificate cannot be used.</exception>
+    public static Task<EtcdServer> StartAsync(
+        IQuorumNode node, NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
         var self = options.Members.Single(member => member.Name == options.Name);
@@ -71,15 +72,15 @@ public sealed class EtcdServer : IAsyncDisposable
         return StartAsync(node, address, options.Limits, options.Metrics, options.Server, loggers, TimeProvider.System, cancellationToken);
     }
 
-    /// <summary>Serves a node at any address, with default settings.</summary>
+    /// <summary>Starts a server at the specified address, with default settings.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="clientAddress">The host:port to listen on. With port 0, the system chooses a free port (see <see cref="Address"/>).</param>
+    /// <param name="clientAddress">The host:port to listen on. Port 0 selects a free port (see <see cref="Address"/>).</param>
     /// <param name="limits">Limits for requests.</param>
-    /// <param name="loggers">Where the server logs.</param>
+    /// <param name="loggers">The logger factory.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The listening server.</returns>
     /// <exception cref="ArgumentException">The address is not host:port.</exception>
-    /// <exception cref="IOException">The address is in use, or does not belong to this machine, or a certificate cannot be used.</exception>
+    /// <exception cref="IOException">The address is in use or not on this machine, or a certificate cannot be used.</exception>
     public static Task<EtcdServer> StartAsync(
         IQuorumNode node, string clientAddress, LimitOptions limits, ILoggerFactory loggers, CancellationToken cancellationToken) =>
         StartAsync(node, clientAddress, limits, new MetricsOptions(), new ServerOptions(), loggers, TimeProvider.System, cancellationToken);
@@ -104,7 +105,8 @@ public sealed class EtcdServer : IAsyncDisposable
         var refused = new RefusedConnections(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refused, log, time);
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);
-        var sockets = new SocketTransportFactory(Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadBufferBytes }), loggers);
+        var sockets = new SocketTransportFactory(
+            Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadBufferBytes }), loggers);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, log);
         var port = new SharedPort(sockets, tls, refused, maxConnections, s_firstLineTimeout, TimeProvider.System);
         var kestrel = new KestrelServer(Options.Create(options), port, loggers);
@@ -134,7 +136,7 @@ public sealed class EtcdServer : IAsyncDisposable
         };
     }
 
-    /// <summary>Stops listening, gives current calls a moment to end, and closes all connections. This takes less than a second.</summary>
+    /// <summary>Stops listening, waits briefly for calls in progress, and closes all connections, all within a second.</summary>
     /// <returns>A task that completes when everything is closed.</returns>
     public Task StopAsync() => _stop.Value;
 
@@ -145,7 +147,7 @@ public sealed class EtcdServer : IAsyncDisposable
     {
         var options = new KestrelServerOptions { AddServerHeader = false, RequestHeaderEncodingSelector = AuthorityEncoding.Of };
 
-        // The size of each message is checked when its frame is read, which gives a gRPC error. Kestrel's own limit would give an HTTP error.
+        // Message sizes are checked per frame instead, so that clients get a gRPC error rather than Kestrel's HTTP error.
         options.Limits.MaxRequestBodySize = null;
         options.Limits.Http2.MaxStreamsPerConnection = Math.Max(MinStreams, limits.PendingRequests / ConnectionsToFill);
         options.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;

@@ -29,8 +29,8 @@ namespace ActorQuorum.Server;
 /// <summary>All gRPC services of a node. A service that is added here is also available to the JSON gateway.</summary>
 internal sealed class ServerServices : IDisposable
 {
-    // gRPC buffers a message until it is complete. The memory budget does not include those of streams, so they must be small. The
-    // flow-control window of the connection limits all together.
+    // gRPC buffers a message until it is complete. Stream messages are not charged to the memory budget, so they must be small. The
+    // connection's flow-control window limits their total size.
     private const int LeaseMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;
 
@@ -51,7 +51,9 @@ internal sealed class ServerServices : IDisposable
         var memory = new AnswerMemory(budget);
         Add(new KeyValueService(node, access, limits.RequestSizeBytes, memory), KeyValueBase.BindService);
         Add(new LeaseService(node, access, memory), Lease.BindService);
-        Add(new WatchService(node, access, new() { EventMemory = budget, WatchMemory = new(budget.LimitBytes / 4, budget) }, time), WatchBase.BindService);
+        Add(
+            new WatchService(node, access, new() { EventMemory = budget, WatchMemory = new(budget.LimitBytes / 4, budget) }, time),
+            WatchBase.BindService);
         Add(new ClusterService(node, access, isTls), Cluster.BindService);
         Add(new AuthService(node, access, _passwords), Etcd.Wire.Auth.BindService);
         Add(new MaintenanceService(node, time), Maintenance.BindService);
@@ -68,14 +70,12 @@ internal sealed class ServerServices : IDisposable
         AddGrpc(messageLimitBytes);
     }
 
-    /// <summary>Sends long answers.</summary>
     public SlowClients Clients { get; }
 
     public GatewayMethods Methods { get; }
 
     public IServiceProvider Provider => _provider ??= _registrations.BuildServiceProvider();
 
-    /// <summary>Builds the handler of gRPC requests.</summary>
     public RequestDelegate BuildGrpc(GrpcCalls calls)
     {
         var pipeline = new ApplicationBuilder(Provider);
@@ -111,7 +111,7 @@ internal sealed class ServerServices : IDisposable
             .AddServiceOptions<LeaseService>(options => options.MaxReceiveMessageSize = LeaseMessageBytes)
             .AddServiceOptions<WatchService>(options => options.MaxReceiveMessageSize = WatchMessageBytes);
 
-        // It would add all methods again, without the interceptor.
+        // Remove gRPC's default method provider, which would register all methods again without the interceptor.
         _registrations.RemoveAll(typeof(IServiceMethodProvider<>));
     }
 }

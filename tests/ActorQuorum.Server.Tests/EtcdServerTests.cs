@@ -14,13 +14,13 @@ public sealed class EtcdServerTests
     private static readonly PutRequest s_put = new() { Key = ByteString.CopyFromUtf8("k") };
 
     [Fact]
-    public async Task A_busy_port_is_an_error_with_advice()
+    public async Task The_error_for_a_port_in_use_says_what_to_do()
     {
         await using var rig = await ServerRig.OpenAsync();
         var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), rig.Server.Address));
         error.Message.ShouldBe(
-            $"The client address {rig.Server.Address} is in use: another program listens there. "
-            + "Stop it, or give this node another client address.");
+            $"The client address {rig.Server.Address} is in use: another program is listening on it. "
+            + "Stop it, or configure a different client address.");
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class EtcdServerTests
         await Should.ThrowAsync<ArgumentException>(() => ServerRig.StartAsync(new FakeNode(), address));
 
     [Fact]
-    public async Task Localhost_is_an_address()
+    public async Task Localhost_resolves_to_the_loopback_address()
     {
         await using var server = await ServerRig.StartAsync(new FakeNode(), "localhost:0");
         server.Address.ShouldStartWith("127.0.0.1:");
@@ -58,7 +58,7 @@ public sealed class EtcdServerTests
     }
 
     [Fact]
-    public async Task A_stop_cancels_hanging_calls_and_releases_the_port()
+    public async Task Stopping_cancels_pending_calls_and_releases_the_port()
     {
         await using var rig = await ServerRig.OpenAsync(address: Loopback.FreeAddress());
         using var silent = new TcpClient();
@@ -69,7 +69,7 @@ public sealed class EtcdServerTests
 
         await Task.WhenAll(rig.Server.StopAsync(), rig.Server.StopAsync()).WaitAsync(TimeSpan.FromSeconds(30));
         await Should.ThrowAsync<HttpRequestException>(() => hanging);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node learns of it");
+        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
 
         await using var next = await ServerRig.StartAsync(new FakeNode(), rig.Server.Address);
         next.Address.ShouldBe(rig.Server.Address);
@@ -88,7 +88,7 @@ public sealed class EtcdServerTests
             await SendRawAsync(rig, garbage, halfCloses: true);
         }
 
-        // A valid start of HTTP/2, and then a frame with an impossible length.
+        // A valid HTTP/2 preface, followed by a frame with an invalid length.
         await SendRawAsync(rig, [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 1], halfCloses: false);
         (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
     }

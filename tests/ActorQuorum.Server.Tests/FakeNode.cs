@@ -26,7 +26,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     /// <summary>Whether linearizable queries wait until they are cancelled.</summary>
     public bool HoldsLinearizable { get; set; }
 
-    /// <summary>The number of requests that have waited.</summary>
+    /// <summary>The total number of requests that have been blocked so far.</summary>
     public int Held => Volatile.Read(ref _held);
 
     public int Waiting => Volatile.Read(ref _waiting);
@@ -111,12 +111,15 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         ChangeAsync(() => Members.AddRange(newcomers.Select((newcomer, i) => Newcomer(newcomer, i) with { IsLearner = true })));
 
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) => AttachAsync(newcomers, null, cancellationToken);
+        IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
+        AttachAsync(newcomers, null, cancellationToken);
 
-    public Task<IReadOnlyList<MemberInfo>> PromoteAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Replace(members, member => member with { IsLearner = false }));
 
-    public Task<IReadOnlyList<MemberInfo>> DetachAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<MemberInfo>> DetachAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Members.RemoveAll(member => members.Contains(member.Id)));
 
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, NewMember contact, CancellationToken cancellationToken = default) =>
@@ -131,7 +134,8 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
 
     private void Replace(IEnumerable<MemberId> members, Func<MemberInfo, MemberInfo> become)
     {
-        foreach (var id in members) Members[Members.FindIndex(member => member.Id == id)] = become(Members.Single(member => member.Id == id));
+        foreach (var id in members)
+            Members[Members.FindIndex(member => member.Id == id)] = become(Members.Single(member => member.Id == id));
     }
 
     private Task<IReadOnlyList<MemberInfo>> ChangeAsync(Action change)

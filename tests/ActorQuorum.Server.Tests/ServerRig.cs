@@ -38,10 +38,11 @@ internal sealed class ServerRig : IAsyncDisposable
     }
 
     public static Task<EtcdServer> StartAsync(
-        IQuorumNode node, string address, LimitOptions? limits = null, TimeProvider? time = null, MetricsOptions? metrics = null, ServerOptions? server = null,
-        ILoggerFactory? log = null) =>
+        IQuorumNode node, string address, LimitOptions? limits = null, TimeProvider? time = null, MetricsOptions? metrics = null,
+        ServerOptions? server = null, ILoggerFactory? log = null) =>
         EtcdServer.StartAsync(
-            node, address, limits ?? new(), metrics ?? new(), server ?? new(), log ?? NullLoggerFactory.Instance, time ?? TimeProvider.System, CancellationToken.None);
+            node, address, limits ?? new(), metrics ?? new(), server ?? new(), log ?? NullLoggerFactory.Instance,
+            time ?? TimeProvider.System, CancellationToken.None);
 
     public async ValueTask DisposeAsync()
     {

@@ -6,8 +6,8 @@ using System.Text;
 namespace ActorQuorum.Server.Tests;
 
 /// <summary>
-/// An HTTP/2 connection that calls methods but reads no answers, or reads them slowly. For this, its flow-control windows are zero, which no HTTP
-/// library supports.
+/// An HTTP/2 client that reads responses slowly or not at all. It writes raw frames, because it needs a flow-control window of zero,
+/// which HTTP libraries do not support.
 /// </summary>
 internal sealed class StalledClient : IDisposable
 {
@@ -38,7 +38,7 @@ internal sealed class StalledClient : IDisposable
     /// <summary>The number of calls that the server has reset.</summary>
     public int Reset => Volatile.Read(ref _reset);
 
-    /// <summary>The number of received bytes in answers.</summary>
+    /// <summary>The number of response bytes received.</summary>
     public int Received => Volatile.Read(ref _received);
 
     /// <summary>Completes when the server has closed the connection.</summary>
@@ -54,9 +54,7 @@ internal sealed class StalledClient : IDisposable
         return client;
     }
 
-    /// <summary>Calls a unary method.</summary>
-    /// <param name="path">The path of the method.</param>
-    /// <param name="message">The message as a gRPC frame.</param>
+    /// <summary>Calls a unary method with a message that already has its gRPC framing.</summary>
     public Task CallAsync(string path, byte[] message)
     {
         var stream = (2 * Interlocked.Increment(ref _streams)) - 1;
@@ -68,9 +66,7 @@ internal sealed class StalledClient : IDisposable
         return WriteAsync([.. Frame(HeadersFrame, EndHeaders, stream, headers), .. Frame(DataFrame, EndStream, stream, message)]);
     }
 
-    /// <summary>Allows the server to send a part of an answer.</summary>
-    /// <param name="stream">The number of the call's stream: 1 for the first call, 3 for the second.</param>
-    /// <param name="sizeBytes">The size of the part.</param>
+    /// <summary>Opens the flow-control window of a stream. The first call is stream 1, the second is stream 3, and so on.</summary>
     public Task TakeAsync(int stream, int sizeBytes)
     {
         var size = new byte[sizeof(int)];
@@ -111,7 +107,7 @@ internal sealed class StalledClient : IDisposable
         }
     }
 
-    /// <summary>Answers the frames that keep a connection alive, until the server closes it.</summary>
+    /// <summary>Counts incoming frames and acknowledges SETTINGS and PING, until the server closes the connection.</summary>
     private async Task ReadAsync()
     {
         var header = new byte[FrameHeaderBytes];

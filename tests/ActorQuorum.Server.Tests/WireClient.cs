@@ -89,8 +89,7 @@ internal sealed class WireClient(string address, SslClientAuthenticationOptions?
             response.StatusCode, code is null ? null : int.Parse(code, CultureInfo.InvariantCulture), Find(response, "grpc-message"), body);
     }
 
-    /// <summary>Calls a method with a stream of answers.</summary>
-    /// <returns>The answers as gRPC frames, as they come.</returns>
+    /// <summary>Calls a streaming method, and returns the response body as raw gRPC frames.</summary>
     public async Task<Stream> OpenAsync(string path, IMessage message)
     {
         var content = new ByteArrayContent(Frame(message));

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>Why a call failed, which decides whether it can be repeated.</summary>
+/// <summary>Why a call failed. This determines whether it can be retried.</summary>
 internal enum CallFailure
 {
     /// <summary>There was no connection, so the request was never sent.</summary>
@@ -14,18 +14,19 @@ internal enum CallFailure
     /// <summary>The server cannot answer now. The request may still take effect.</summary>
     Unavailable,
 
-    /// <summary>The request was sent, and no answer came.</summary>
+    /// <summary>The request was sent, but no response arrived.</summary>
     AnswerLost,
 
     /// <summary>
-    /// The server does not accept this request at this address or from this machine. The request has no effect, and another endpoint may accept it.
+    /// The server does not accept this request at this address or from this machine. The request had no effect, and another endpoint
+    /// may accept it.
     /// </summary>
     WrongEndpoint,
 
     /// <summary>The server rejected the request. Other nodes would reject it too.</summary>
     Refused,
 
-    /// <summary>No endpoint has answered. A write has no effect.</summary>
+    /// <summary>No endpoint accepted the request, so it had no effect.</summary>
     NoQuorum,
 }
 
@@ -34,9 +35,8 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 {
     public CallFailure Failure { get; } = failure;
 
-    /// <summary>The address of the endpoint; null if none has answered.</summary>
+    /// <summary>The address of the endpoint that failed, or null if all endpoints failed.</summary>
     public string? Address { get; init; }
 
-    /// <summary>The status that the server returned, or null.</summary>
     public Status? Status => (InnerException as RpcException)?.Status;
 }

@@ -4,23 +4,23 @@ using Grpc.Net.Client;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The client address of one node.</summary>
+/// <summary>A gRPC channel to the client address of one node.</summary>
 internal sealed class Endpoint : IDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    // A request rejected with one of these messages has no effect. "etcdserver: server stopped" is missing because it can follow an
-    // accepted write.
+    // A request rejected with one of these messages had no effect. "etcdserver: server stopped" is not listed, because a node can
+    // return it after accepting a write.
     private static readonly string[] NotTakenMessages =
         ["etcdserver: no leader", "etcdserver: leader changed", "actorquorum: this node is not part of a cluster"];
 
-    // ActorQuorum's own refusals depend on the address. Those of users begin with "etcdserver: ".
+    // Permission errors with this prefix depend on the address that was called. Errors about the user begin with "etcdserver: ".
     private const string OwnPrefix = "actorquorum: ";
 
-    // .NET's text if the server closes a new connection before it accepts a request, as a node with TLS does with plain clients.
+    // .NET's message when the server closes a new connection before accepting a request, as a TLS node does with plaintext clients.
     private const string NotEstablished = "An HTTP/2 connection could not be established";
 
-    // A node with TLS answers plain clients with this code (RFC 9113 §7). .NET can report it instead of the text above.
+    // A TLS node sends this error code to plaintext clients (RFC 9113 §7). .NET may report it instead of the message above.
     private const long InadequateSecurity = 0xc;
 
     private readonly GrpcChannel _channel;
@@ -29,10 +29,7 @@ internal sealed class Endpoint : IDisposable
     private volatile bool _isConnected;
     private long _failedAt;
 
-    /// <param name="address">host:port, or https://host:port</param>
-    /// <param name="login">The user for all calls, or null.</param>
-    /// <param name="tls">TLS for all calls. If it is null, only an https:// address uses TLS.</param>
-    /// <param name="names">The names of the settings for TLS, for errors.</param>
+    /// <summary>If <paramref name="tls"/> is null, TLS is used only for an https:// address.</summary>
     public Endpoint(string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null)
     {
         _names = names ?? TlsSettingNames.Default;
@@ -46,12 +43,13 @@ internal sealed class Endpoint : IDisposable
             KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
         };
         var loginHandler = login is null ? null : new LoginHandler(login, sockets);
-        _channel = GrpcChannel.ForAddress((_tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address), new GrpcChannelOptions
+        var url = (_tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address);
+        _channel = GrpcChannel.ForAddress(url, new GrpcChannelOptions
         {
             HttpHandler = (HttpMessageHandler?)loginHandler ?? sockets,
             DisposeHttpClient = true,
 
-            // The server has done its work before an answer could be rejected as too large.
+            // No limit: by the time a large response arrives, the server has already executed the request.
             MaxReceiveMessageSize = null,
         });
         Calls = _channel.CreateCallInvoker();
@@ -69,8 +67,7 @@ internal sealed class Endpoint : IDisposable
 
     public CallInvoker Calls { get; }
 
-    /// <summary>Makes a call with a deadline.</summary>
-    /// <exception cref="CallFailedException">There is no answer, or it is an error.</exception>
+    /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
@@ -93,7 +90,7 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Makes a call without a deadline.</summary>
-    /// <exception cref="CallFailedException">There is no answer, or it is an error.</exception>
+    /// <exception cref="CallFailedException">The server returned an error, or the connection failed.</exception>
     public async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken)
     {
         try
@@ -109,14 +106,15 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Makes a call that returns a stream, and handles each message as it arrives. There is no deadline.</summary>
-    /// <exception cref="CallFailedException">There is no answer, it is an error, or the stream broke off.</exception>
+    /// <exception cref="CallFailedException">The server returned an error, or the connection failed.</exception>
     public async Task StreamAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
-            while (await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false)) await handle(call.ResponseStream.Current).ConfigureAwait(false);
+            while (await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false))
+                await handle(call.ResponseStream.Current).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -132,21 +130,23 @@ internal sealed class Endpoint : IDisposable
         { DebugException: { } error } => NotConnected(error) is { } cause
             ? Failed(CallFailure.NotSent, cause.Message, e)
             : Failed(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
-        { StatusCode: StatusCode.Unavailable } status when NotTakenMessages.Contains(status.Detail) => Failed(CallFailure.NotTaken, status.Detail, e),
+        { StatusCode: StatusCode.Unavailable } status when NotTakenMessages.Contains(status.Detail) =>
+            Failed(CallFailure.NotTaken, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } status => Failed(CallFailure.Unavailable, TextOf(status), e),
 
-        // The client library reports a missing outcome this way.
+        // Grpc.Net.Client reports a response without a gRPC status as Cancelled.
         { StatusCode: StatusCode.Cancelled } status => Failed(CallFailure.AnswerLost, TextOf(status), e),
         { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(OwnPrefix, StringComparison.Ordinal) =>
             Failed(CallFailure.WrongEndpoint, status.Detail, e),
         var status => Failed(CallFailure.Refused, TextOf(status), e),
     };
 
-    private CallFailedException Failed(CallFailure failure, string message, RpcException e) => new(failure, message, e) { Address = Address };
+    private CallFailedException Failed(CallFailure failure, string message, RpcException e) =>
+        new(failure, message, e) { Address = Address };
 
     private string RefusalText => _tls is null
-        ? $"it accepts no plain connection. If it needs TLS, use https:// or give {_names.Authority}"
-        : $"it closes the connection. If it needs a certificate, give {_names.Certificate} and {_names.Key}";
+        ? $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}"
+        : $"it closes the connection. If it needs a certificate, specify {_names.Certificate} and {_names.Key}";
 
     private static string TextOf(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
 
@@ -167,7 +167,8 @@ internal sealed class Endpoint : IDisposable
         catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
         {
             socket.Dispose();
-            throw new NotConnectedException(e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message, e);
+            throw new NotConnectedException(
+                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message, e);
         }
     }
 
@@ -177,7 +178,8 @@ internal sealed class Endpoint : IDisposable
         for (; e is not null; e = e.InnerException)
         {
             if (e is NotConnectedException found) return found;
-            if (e is HttpProtocolException { ErrorCode: InadequateSecurity } || e.Message.StartsWith(NotEstablished, StringComparison.Ordinal))
+            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }
+                || e.Message.StartsWith(NotEstablished, StringComparison.Ordinal))
                 return new(RefusalText, e);
         }
 

@@ -5,7 +5,7 @@ internal static class EndpointAddress
 {
     private const string Tls = "https://";
 
-    /// <summary>Returns the host:port of an address with or without http://, or null if it is invalid. https:// is kept.</summary>
+    /// <summary>Normalizes an address to host:port or https://host:port. Returns null if it is invalid.</summary>
     public static string? Parse(string word)
     {
         var whole = word.Contains("://", StringComparison.Ordinal) ? word : "http://" + word;

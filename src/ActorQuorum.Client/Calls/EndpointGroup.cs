@@ -5,8 +5,9 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// The endpoints of a cluster. A request goes to the endpoint that has answered last, and otherwise to one after another. Those that have failed come
-/// last. If no node answers at once, each gets more time. A write is repeated only if the first attempt certainly had no effect.
+/// The endpoints of a cluster. A request goes first to the endpoint that responded most recently, then to the others in order, with
+/// recently failed endpoints last. If no node responds quickly, the slow ones are probed again with a longer timeout. A write is
+/// retried only if the previous attempt is known to have had no effect.
 /// </summary>
 /// <param name="endpoints">The endpoints in the order in which they are tried.</param>
 /// <param name="hasLogin">Whether the first call to an endpoint also logs in.</param>
@@ -14,19 +15,18 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 {
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(1);
 
-    // Hashing the password takes a moment.
+    // Allows for the time that the server takes to hash the password.
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
     private volatile Endpoint? _answering;
     private long _answeredAt;
 
-    /// <summary>The state of an endpoint before a request is sent to it.</summary>
     private enum ProbeResult
     {
         Ready,
         Leaderless,
 
-        /// <summary>It has not answered in time. It can be busy, or paused.</summary>
+        /// <summary>The probe timed out. The node may be busy or paused.</summary>
         Late,
         Silent,
     }
@@ -36,9 +36,9 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <summary>Sends a request to one endpoint after another until one answers.</summary>
     /// <param name="start">Starts the call.</param>
     /// <param name="isWrite">Whether the request can have an effect.</param>
-    /// <param name="timeout">The time for all endpoints together.</param>
+    /// <param name="timeout">The total timeout across all endpoints.</param>
     /// <param name="cancellationToken">Cancels the call. A write may still take effect.</param>
-    /// <exception cref="CallFailedException">There is no answer, or it is an error.</exception>
+    /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
@@ -103,8 +103,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         return endpoints.OrderBy(endpoint => endpoint == answering ? -1 : endpoint.FailedAt);
     }
 
-    /// <summary>Checks that a node answers at all, because a paused one accepts a call and stays silent.</summary>
-    /// <exception cref="CallFailedException">It does not answer.</exception>
+    /// <summary>Checks that a node is responsive, because a paused node accepts calls but never responds.</summary>
     public async Task CheckAnswersAsync(Endpoint endpoint, TimeSpan timeLeft, CancellationToken cancellationToken)
     {
         try
@@ -113,7 +112,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint or CallFailure.NotTaken)
         {
-            // It answers. The call itself gets the error.
+            // The node is responsive. The actual call will report the error.
         }
     }
 
@@ -129,7 +128,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         _answering = endpoint;
     }
 
-    /// <summary>Tries the other endpoints first from now on, because this one has not answered.</summary>
+    /// <summary>Moves an endpoint that failed to the end of the order.</summary>
     private void Demote(Endpoint endpoint)
     {
         endpoint.FailedAt = Stopwatch.GetTimestamp();
@@ -147,7 +146,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     private async Task<(ProbeResult Result, string Reason)> ProbeAsync(
         Endpoint endpoint, TimeSpan timeLeft, bool isPatient, CancellationToken cancellationToken)
     {
-        // A single endpoint gets the request in any case.
+        // With a single endpoint, there is no alternative to probe for.
         if (endpoints.Count == 1) return (ProbeResult.Ready, "");
         try
         {
@@ -172,7 +171,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
     private Task<StatusResponse> StatusAsync(Endpoint endpoint, TimeSpan timeLeft, bool isPatient, CancellationToken cancellationToken)
     {
-        // An endpoint that hangs leaves time for the others.
+        // Limit each probe, so that a hung endpoint does not use up the whole timeout.
         var (most, share) = (hasLogin ? s_probeTimeoutWithLogin : s_probeTimeout, timeLeft / (endpoints.Count + 1));
         return endpoint.CallAsync(
             static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Status, null, options, new StatusRequest()),

@@ -31,7 +31,7 @@ internal static class EtcdMethods
     public static Method<WatchRequest, WatchResponse> Watch { get; } =
         Create(MethodType.DuplexStreaming, "Watch", nameof(Watch), WatchRequest.Parser, WatchResponse.Parser);
 
-    /// <summary>A method for requests that are encoded already. The answer stays encoded.</summary>
+    /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
         new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);
 
@@ -49,7 +49,7 @@ internal static class EtcdMethods
             }
             catch (Exception e) when (e is IOException or InvalidOperationException)
             {
-                // The connection broke. The response has the reason.
+                // The connection failed. Reading the response reports the cause.
             }
 
             return await stream.ResponseStream.MoveNext(default).ConfigureAwait(false)

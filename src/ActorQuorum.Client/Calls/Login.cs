@@ -3,18 +3,15 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The user of all calls, and the token for them. All endpoints share it.</summary>
-/// <param name="name">The user's name.</param>
-/// <param name="password">The password.</param>
-/// <param name="time">Measures the age of the token.</param>
+/// <summary>The credentials and the cached token, shared by all endpoints.</summary>
 internal sealed class Login(string name, string password, TimeProvider time)
 {
-    // A node accepts a token that it has not seen before for five minutes.
+    // A node that has not seen a token before accepts it only within five minutes of when it was issued.
     private static readonly TimeSpan s_tokenLifetime = TimeSpan.FromMinutes(4);
 
     private volatile IssuedToken? _issued;
 
-    /// <summary>The token; null before the first call, and if the cluster does not use authentication.</summary>
+    /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
@@ -26,7 +23,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
         try
         {
             var request = new AuthenticateRequest { Name = name, Password = password };
-            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new CallOptions(cancellationToken: cancellationToken), request);
+            using var call = calls.AsyncUnaryCall(
+                EtcdMethods.Authenticate, null, new CallOptions(cancellationToken: cancellationToken), request);
             token = (await call.ConfigureAwait(false)).Token;
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
@@ -50,7 +48,8 @@ internal sealed class LoginHandler(Login login, HttpMessageHandler inner) : Dele
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (request.RequestUri!.AbsolutePath != s_loginPath && await login.TokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
+        if (request.RequestUri!.AbsolutePath != s_loginPath
+            && await login.TokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
             request.Headers.TryAddWithoutValidation("authorization", token);
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
     }

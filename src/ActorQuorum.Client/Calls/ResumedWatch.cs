@@ -6,22 +6,20 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>A watch that continues on another node when its node is gone, from the next revision.</summary>
+/// <summary>A watch that fails over to another node and resumes at the next revision.</summary>
 /// <param name="endpoints">The nodes.</param>
-/// <param name="timeout">How long to look for a node that continues; infinite to look until the watch is cancelled.</param>
+/// <param name="timeout">How long to keep trying to resume. May be infinite.</param>
 internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 {
-    // The node ends the watch if it has no leader, because it would not learn of changes.
+    // Asks the node to cancel the watch when it has no leader, because it would no longer receive changes.
     private static readonly Metadata s_requireLeader = new() { { "hasleader", "true" } };
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Watches until it is cancelled.</summary>
-    /// <param name="request">The keys and the first revision.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The responses with events.</returns>
+    /// <summary>Yields the responses that contain events, until cancelled.</summary>
     /// <exception cref="CompactedException">The next changes were compacted.</exception>
-    /// <exception cref="CallFailedException">The watch was refused, or no node continues it.</exception>
-    public async IAsyncEnumerable<WatchResponse> ReadAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <exception cref="CallFailedException">The watch was rejected, or could not be resumed on any node.</exception>
+    public async IAsyncEnumerable<WatchResponse> ReadAsync(
+        WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ProgressNotify = true;
         Stopwatch? sinceLost = null;
@@ -29,11 +27,13 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         for (var attempt = 0; ; attempt++)
         {
             var endpoint = inOrder[attempt % inOrder.Length];
-            using var call = endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Watch, null, new CallOptions(s_requireLeader, cancellationToken: cancellationToken));
+            using var call = endpoint.Calls.AsyncDuplexStreamingCall(
+                EtcdMethods.Watch, null, new CallOptions(s_requireLeader, cancellationToken: cancellationToken));
             WatchResponse? response;
             string reason;
             var isStarted = false;
-            while (((response, reason) = await NextAsync(call, isStarted ? null : request, cancellationToken).ConfigureAwait(false)).response is not null)
+            while (((response, reason) = await NextAsync(call, isStarted ? null : request, cancellationToken)
+                .ConfigureAwait(false)).response is not null)
             {
                 (isStarted, sinceLost) = (true, null);
                 if (response!.Canceled) throw ToException(endpoint, request, response);
@@ -43,18 +43,21 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 
             sinceLost ??= Stopwatch.StartNew();
             if (timeout != Timeout.InfiniteTimeSpan && sinceLost.Elapsed > timeout)
-                throw new CallFailedException(CallFailure.NoQuorum, $"no node continues the watch at revision {request.StartRevision}; the last reason is {endpoint.Address}: {reason}.");
+                throw new CallFailedException(
+                    CallFailure.NoQuorum,
+                    $"no node can resume the watch at revision {request.StartRevision}; last error: {endpoint.Address}: {reason}.");
             await Task.Delay(s_pause, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Returns the next response, or why the node does not continue.</summary>
+    /// <summary>Returns the next response, or the reason why the stream ended.</summary>
     private static async Task<(WatchResponse? Response, string Reason)> NextAsync(
         AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchCreateRequest? create, CancellationToken cancellationToken)
     {
         try
         {
-            if (create is not null) await call.RequestStream.WriteAsync(new() { CreateRequest = create }, cancellationToken).ConfigureAwait(false);
+            if (create is not null)
+                await call.RequestStream.WriteAsync(new() { CreateRequest = create }, cancellationToken).ConfigureAwait(false);
             return await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false)
                 ? (call.ResponseStream.Current, "")
                 : (null, "the node ended the watch");
@@ -67,12 +70,14 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     }
 
     /// <summary>
-    /// Returns the next revision to request. A response contains all events of a revision, and one without events means that there are none
-    /// up to its revision.
+    /// A revision is never split across responses. A response without events means that nothing changed up to the revision in its
+    /// header.
     /// </summary>
-    private static long NextOf(WatchResponse response) => 1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
+    private static long NextOf(WatchResponse response) =>
+        1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
 
-    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response) => response.CompactRevision > 0
-        ? new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision)
-        : new CallFailedException(CallFailure.Refused, response.CancelReason.Split(" desc = ")[^1]) { Address = endpoint.Address };
+    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response) =>
+        response.CompactRevision > 0
+            ? new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision)
+            : new CallFailedException(CallFailure.Refused, response.CancelReason.Split(" desc = ")[^1]) { Address = endpoint.Address };
 }

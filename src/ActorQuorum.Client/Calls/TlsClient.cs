@@ -5,45 +5,41 @@ using ActorQuorum.Certificates;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The names of the settings for TLS, for errors.</summary>
-/// <param name="Authority">The file with the authority that has signed the nodes' certificates.</param>
-/// <param name="Certificate">The file with the user's certificate.</param>
-/// <param name="Key">The file with its private key.</param>
+/// <summary>The names of the TLS settings, as they appear in error messages.</summary>
 internal sealed record TlsSettingNames(string Authority, string Certificate, string Key)
 {
     public static TlsSettingNames Default { get; } =
         new(nameof(QuorumClientOptions.AuthorityFile), nameof(QuorumClientOptions.CertificateFile), nameof(QuorumClientOptions.KeyFile));
 }
 
-/// <summary>TLS for connections to nodes: the trusted authorities, and the client's certificate.</summary>
+/// <summary>TLS for connections to nodes: the trusted certificate authorities and the client certificate.</summary>
 internal sealed class TlsClient
 {
     private readonly X509ChainPolicy? _trust;
     private readonly SslStreamCertificateContext? _own;
     private readonly TlsSettingNames _names;
 
-    private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? own, TlsSettingNames names) => (_trust, _own, _names) = (trust, own, names);
+    private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? own, TlsSettingNames names) =>
+        (_trust, _own, _names) = (trust, own, names);
 
-    /// <summary>Trusts the authorities of the machine, and uses no client certificate.</summary>
+    /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient Of(TlsSettingNames names) => new(null, null, names);
 
-    /// <summary>Reads the files.</summary>
     /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
     public static TlsClient? Read(string? authority, string? certificate, string? key, TlsSettingNames names)
     {
-        if (certificate is null && key is not null) throw new ArgumentException($"{names.Key} needs the certificate of the key: give {names.Certificate}.");
+        if (certificate is null && key is not null)
+            throw new ArgumentException($"{names.Key} requires a certificate: specify {names.Certificate}.");
         if (authority is null && certificate is null) return null;
         return new(
-            authority is null ? null : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
+            authority is null
+                ? null
+                : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
             certificate is null ? null : Read(names.Certificate, certificate, path => CertificateFile.ReadOwn(path, key, password: null)),
             names);
     }
 
-    /// <summary>Makes the handshake.</summary>
-    /// <param name="connection">The connection to the server.</param>
-    /// <param name="host">The host. The server's certificate must be valid for it.</param>
-    /// <param name="cancellationToken">Cancels the handshake.</param>
     /// <exception cref="IOException">The server has no valid certificate, or does not support TLS.</exception>
     public async Task<SslStream> SecureAsync(Stream connection, string host, CancellationToken cancellationToken)
     {
@@ -58,7 +54,8 @@ internal sealed class TlsClient
                     ApplicationProtocols = [SslApplicationProtocol.Http2],
                     ClientCertificateContext = _own,
                     CertificateChainPolicy = _trust,
-                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) => (objection = Validate(host, certificate, chain, errors)) is null,
+                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                        (objection = Validate(host, certificate, chain, errors)) is null,
                 },
                 cancellationToken).ConfigureAwait(false);
             return stream;
@@ -66,7 +63,9 @@ internal sealed class TlsClient
         catch (Exception e)
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            if (e is AuthenticationException or IOException) throw new IOException(objection ?? $"the TLS handshake failed: {Innermost(e).TrimEnd('.')}. Does this port support TLS?", e);
+            if (e is AuthenticationException or IOException)
+                throw new IOException(
+                    objection ?? $"the TLS handshake failed: {Innermost(e).TrimEnd('.')}. Does this port support TLS?", e);
             throw;
         }
     }
@@ -90,7 +89,8 @@ internal sealed class TlsClient
         if (shown is not X509Certificate2 certificate) return "it has no certificate";
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
-                certificate, chain, "its certificate is not meant for servers", $"no trusted authority has signed its certificate: give the authority with {_names.Authority}")
+                certificate, chain, "its certificate is not meant for servers",
+                $"no trusted authority has signed its certificate: specify the certificate authority with {_names.Authority}")
             : $"its certificate is not for {host}, but for {string.Join(", ", HostsOf(certificate))}";
     }
 

@@ -11,17 +11,15 @@ using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Auth;
 
-/// <summary>etcd's Auth service. This node hashes the passwords, so neither other nodes nor the log contain them.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Finds the users of calls.</param>
-/// <param name="passwords">Hashes passwords.</param>
+/// <summary>etcd's Auth service. Passwords are hashed on this node, so they never reach other nodes or the log.</summary>
 internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQueue passwords) : Etcd.Wire.Auth.AuthBase
 {
     private const int TokenKeyBytes = 32;
 
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
-        // Without a leader, operators must still be able to log in and repair the cluster. A node that still replays its log has no users yet.
+        // Without a leader, use the local state, so that operators can still log in and repair the cluster. This does not work while
+        // the node is replaying its log, because it has no users yet.
         var knowsUsers = access.State != AuthState.Locked;
         var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
         if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
@@ -56,7 +54,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         var hash = hasNoPassword ? ByteString.Empty : await HashAsync(request.Password, context);
         return new()
         {
-            Header = await ChangeAsync(new() { Kind = Kind.AddUser, User = request.Name, Secret = hash, NoPassword = hasNoPassword }, context),
+            Header = await ChangeAsync(
+                new() { Kind = Kind.AddUser, User = request.Name, Secret = hash, NoPassword = hasNoPassword }, context),
         };
     }
 
@@ -79,7 +78,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     public override async Task<AuthUserDeleteResponse> UserDelete(AuthUserDeleteRequest request, ServerCallContext context) =>
         new() { Header = await ChangeAsync(new() { Kind = Kind.DeleteUser, User = request.Name }, context) };
 
-    public override async Task<AuthUserChangePasswordResponse> UserChangePassword(AuthUserChangePasswordRequest request, ServerCallContext context)
+    public override async Task<AuthUserChangePasswordResponse> UserChangePassword(
+        AuthUserChangePasswordRequest request, ServerCallContext context)
     {
         // As in etcd, the user cannot log in after a change to an empty password.
         var hash = request.Password.Length == 0 ? ByteString.Empty : await HashAsync(request.Password, context);
@@ -99,7 +99,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         var (auth, header) = await ReadAsync(context);
         var caller = access.CallerOf(context);
-        if (AccessRules.CheckRoot(auth, caller) is { } refusal && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
+        if (AccessRules.CheckRoot(auth, caller) is { } refusal
+            && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
             throw refusal.ToException();
         var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRefusal.RoleNotFound.ToException();
         return new() { Header = header, Perm = { role.Permissions.Select(ToWire) } };
@@ -131,7 +132,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         AuthRoleRevokePermissionRequest request, ServerCallContext context) => new()
     {
         Header = await ChangeAsync(
-            new() { Kind = Kind.RevokePermission, Role = request.Role, Permission = Stored(request.Key, request.RangeEnd, access: 0) }, context),
+            new() { Kind = Kind.RevokePermission, Role = request.Role, Permission = Stored(request.Key, request.RangeEnd, access: 0) },
+            context),
     };
 
     private static StoredPermission Stored(ByteString key, ByteString rangeEnd, int access) =>
@@ -153,7 +155,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         return node.HeaderAt((await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Revision);
     }
 
-    /// <summary>Returns users and roles that include all acknowledged changes.</summary>
+    /// <summary>Reads the users and roles linearizably.</summary>
     private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsync(ServerCallContext context)
     {
         var result = await node.QueryAsync(ClusterService.Probe, Consistency.Linearizable, context.CancellationToken);

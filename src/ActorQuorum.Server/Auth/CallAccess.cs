@@ -15,13 +15,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Identifies the user of each gRPC or JSON call, and checks calls that are not commands of the state machine. While authentication is
-/// disabled, it refuses only administrative calls from other machines.
+/// Identifies the user of each gRPC or JSON call, and authorizes the calls that the state machine does not check. While
+/// authentication is disabled, it rejects only administrative calls from other machines.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="time">Measures how long a token has been unused.</param>
-/// <param name="admin">The separate address for administrative calls, or null if there is none.</param>
-/// <param name="log">Logs calls by unknown users. Null logs nothing.</param>
 internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddress? admin = null, ILogger? log = null)
 {
     private const string Bearer = "Bearer ";
@@ -43,8 +39,8 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     private enum Rule
     {
         /// <summary>
-        /// Only root can call the method. While there are no users, it works only from the node's own machine. This is the rule for all
-        /// methods that have no other one.
+        /// The default. Only root may call the method. While authentication is disabled, the call must come from the node's own
+        /// machine.
         /// </summary>
         Administration = 0,
 
@@ -52,15 +48,14 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         MemberChange,
 
         /// <summary>
-        /// Like <see cref="Administration"/>, but the method also works at the client address. This check is needed because the state machine
-        /// permits everything while authentication is disabled. The state machine checks again, because this node may not know the latest users.
+        /// Like <see cref="Administration"/>, but also allowed at the client address. The server must check the call, because the
+        /// state machine permits everything while authentication is disabled. The state machine checks it again, because this node's
+        /// users may be stale.
         /// </summary>
         UserChange,
 
-        /// <summary>Only root may call the method.</summary>
         Root,
 
-        /// <summary>Every user may call the method.</summary>
         AnyUser,
 
         /// <summary>The service checks the call itself, if necessary.</summary>
@@ -75,7 +70,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
 
     public AuthTokens Tokens { get; } = new(time);
 
-    /// <summary>Finds the user that the client logged in as. Add the result to the command or query for the node.</summary>
+    /// <summary>Returns the authenticated user, to be included in the command or query.</summary>
     /// <exception cref="RpcException">The token is invalid.</exception>
     public Caller CallerOf(ServerCallContext context) => CallerOf(State, context);
 
@@ -105,8 +100,8 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     }
 
     /// <summary>
-    /// Checks a change of the members, which is not a command of the state machine. A node that has just joined does not know the users yet, so it
-    /// reads them first.
+    /// Authorizes a membership change, which the state machine does not check. A linearizable read comes first, because a node that
+    /// has just joined does not know the users yet.
     /// </summary>
     /// <exception cref="RpcException">The caller is not root, or there are no users and the call comes from another machine.</exception>
     public async Task CheckMemberChangeAsync(ServerCallContext context)
@@ -116,8 +111,8 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     }
 
     /// <summary>
-    /// Checks that the caller is a user, if authentication is enabled. Reads of this node's own state also need this check, because
-    /// after a start, that state can be older than the command that enabled authentication.
+    /// Checks that the caller is authenticated, if authentication is enabled. Local reads need this check too: after a restart, the
+    /// state machine may not yet have reapplied the command that enabled authentication.
     /// </summary>
     /// <exception cref="RpcException">The caller is not a user.</exception>
     public void CheckUser(in Caller caller) => ThrowIf(AccessRules.CheckUser(State, caller));
@@ -131,8 +126,6 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         return AccessRules.CheckKeys(auth, CallerOf(auth, context), KeyAccess.Read, keys);
     }
 
-    /// <summary>Throws if the call was refused.</summary>
-    /// <exception cref="RpcException">The call was refused.</exception>
     public static void ThrowIf(Refusal? refusal)
     {
         if (refusal is not null) throw refusal.ToException();
@@ -153,29 +146,35 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
 
     private static void CheckAddress(Rule rule, bool isAdmin)
     {
-        if (isAdmin && rule == Rule.Data) throw Refused("this address serves only administrative calls and metrics. Use the client address");
+        if (isAdmin && rule == Rule.Data)
+            throw Refused("this address serves only administrative calls and metrics. Use the client address");
         if (!isAdmin && rule is Rule.Administration or Rule.MemberChange)
             throw Refused("this node serves administrative calls at another address: see server.admin-address in its configuration");
     }
 
     private static RpcException Refused(string reason) => new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
 
-    /// <summary>Whether a client is on the same machine. If the node listens only at an external address, the client has this address too.</summary>
+    /// <summary>If the node listens only on an external address, a local client connects from that same address.</summary>
     private static bool IsLocal(ConnectionInfo connection) =>
         connection.RemoteIpAddress is not { } remote
         || IPAddress.IsLoopback(remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote)
         || remote.Equals(connection.LocalIpAddress);
 
-    /// <summary>Whether a reverse proxy sent the call. The proxy can be on this machine, and its client elsewhere.</summary>
+    /// <summary>Detects a reverse proxy, which can make a remote client look local.</summary>
     private static bool IsForwarded(IHeaderDictionary headers) =>
         headers.ContainsKey("X-Forwarded-For") || headers.ContainsKey("Forwarded")
 
         // ASP.NET Core's middleware for forwarded headers renames X-Forwarded-For when it replaces the client's address.
         || headers.ContainsKey("X-Original-For");
 
-    /// <summary>etcd's Go client sends <c>token</c>, all others send <c>authorization</c>. etcd's JSON gateway also accepts the name with a prefix.</summary>
+    /// <summary>
+    /// etcd's Go client sends <c>token</c>, and other clients send <c>authorization</c>. etcd's JSON gateway also accepts
+    /// <c>grpc-metadata-token</c>.
+    /// </summary>
     private static string? FindToken(IHeaderDictionary headers) =>
-        headers.TryGetValue("token", out var token) || headers.TryGetValue("authorization", out token) || headers.TryGetValue("grpc-metadata-token", out token)
+        headers.TryGetValue("token", out var token)
+        || headers.TryGetValue("authorization", out token)
+        || headers.TryGetValue("grpc-metadata-token", out token)
             ? token.ToString()
             : null;
 
@@ -184,8 +183,8 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         if (auth.IsEnabled) ThrowIf(AccessRules.CheckRoot(auth, CallerOf(auth, context)));
         else if (context.GetHttpContext() is var http && (!IsLocal(http.Connection) || IsForwarded(http.Request.Headers)))
             throw Refused(
-                "while there are no users, administrative calls work only on the node's own machine. Run the command there, with only this node in --endpoints, "
-                + "or enable authentication");
+                "while there are no users, administrative calls work only on the node's own machine. "
+                + "Run the command there, with only this node in --endpoints, or enable authentication");
     }
 
     private Caller CallerOf(AuthState auth, ServerCallContext context)

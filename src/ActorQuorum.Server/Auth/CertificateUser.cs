@@ -2,8 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Server.Auth;
 
-/// <summary>The user in a client's certificate. It is a feature of the client's connection.</summary>
-/// <param name="Name">The user's name, which is the certificate's common name.</param>
+/// <summary>A connection feature that holds the user name: the common name of the client certificate.</summary>
 internal sealed record CertificateUser(string Name)
 {
     private const string CommonName = "2.5.4.3";

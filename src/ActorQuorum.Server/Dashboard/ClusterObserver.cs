@@ -4,7 +4,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Makes the overview of a cluster from the latest surveys.</summary>
+/// <summary>Builds the cluster overview from the latest surveys.</summary>
 internal sealed class ClusterObserver
 {
     private const double SlowestShare = 0.99;
@@ -13,9 +13,6 @@ internal sealed class ClusterObserver
     private TimeSpan? _leaderlessSince;
 
     /// <summary>Adds a survey, and returns the new overview.</summary>
-    /// <param name="status">The node that made the survey.</param>
-    /// <param name="survey">The survey.</param>
-    /// <param name="now">The monotonic time.</param>
     public ClusterOverview Observe(NodeStatus status, ClusterSurvey survey, TimeSpan now)
     {
         List<ObservedMember> members = [];
@@ -48,16 +45,22 @@ internal sealed class ClusterObserver
             Elections = { ElectionTimeline.Of(members, NameOf) },
             Revision = status.Revision,
         };
-        if (!status.Leader.IsNone && overview.Elections.FirstOrDefault(election => election.Term == status.Term) is { } election) overview.LedMs = election.AgeMs;
-        if (members.Any(member => member.RequestRate is not null)) overview.RequestsPerSecond = members.Sum(member => member.RequestRate ?? 0);
-        if (members.Find(member => member.Info.Id == status.Leader) is { } leader && Slowest(leader.Writes) is { } milliseconds) overview.WriteP99Ms = milliseconds;
+        if (!status.Leader.IsNone && overview.Elections.FirstOrDefault(election => election.Term == status.Term) is { } election)
+            overview.LedMs = election.AgeMs;
+        if (members.Any(member => member.RequestRate is not null))
+            overview.RequestsPerSecond = members.Sum(member => member.RequestRate ?? 0);
+        if (members.Find(member => member.Info.Id == status.Leader) is { } leader && Slowest(leader.Writes) is { } milliseconds)
+            overview.WriteP99Ms = milliseconds;
         return overview;
     }
 
     private static MemberOverview OverviewOf(ObservedMember member, long commitIndex)
     {
         var info = member.Info;
-        var overview = new MemberOverview { Id = info.Id.Value, Name = info.Name, Peer = info.PeerAddress, Client = info.ClientAddress, Role = member.Role };
+        var overview = new MemberOverview
+        {
+            Id = info.Id.Value, Name = info.Name, Peer = info.PeerAddress, Client = info.ClientAddress, Role = member.Role,
+        };
         if (member.Summary is not { } summary)
         {
             if (member.Silence is { } silence) overview.SilentMs = (long)silence.TotalMilliseconds;

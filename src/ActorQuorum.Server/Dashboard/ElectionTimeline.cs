@@ -3,14 +3,12 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Combines the elections that the members remember. Only the winner knows the cause.</summary>
+/// <summary>Merges the members' election histories. Only the winner of an election knows its cause.</summary>
 internal static class ElectionTimeline
 {
     private const int MostElections = 20;
 
     /// <summary>Returns one entry for each term, the newest first.</summary>
-    /// <param name="members">The members.</param>
-    /// <param name="nameOf">Returns the name of a member, or of a former one.</param>
     public static IEnumerable<ElectionOverview> Of(IEnumerable<ObservedMember> members, Func<MemberId, string> nameOf) =>
         members.SelectMany(member => member.Summary?.Elections.Select(record => (member.Info.Id, Record: record)) ?? [])
             .GroupBy(known => known.Record.Term)
@@ -18,8 +16,9 @@ internal static class ElectionTimeline
             .Take(MostElections)
             .Select(term =>
             {
-                // A member that has just started hears of the leader late.
-                var (from, record) = term.OrderByDescending(known => !known.Record.Leader.IsNone).ThenByDescending(known => known.Record.Cause != ElectionCause.Unknown)
+                // Prefer the most complete record, then the oldest, because a member that started later learned of the leader late.
+                var (from, record) = term.OrderByDescending(known => !known.Record.Leader.IsNone)
+                    .ThenByDescending(known => known.Record.Cause != ElectionCause.Unknown)
                     .ThenByDescending(known => known.Record.Age).First();
                 return new ElectionOverview
                 {
@@ -35,7 +34,8 @@ internal static class ElectionTimeline
         ElectionCause.HandedOver => $"{nameOf(record.Previous)} handed over",
         ElectionCause.NoLeader => "there was no leader before",
         ElectionCause.LeaderSilent when record.Previous == record.Leader => "it had lost its majority",
-        ElectionCause.LeaderSilent => FormattableString.Invariant($"{nameOf(record.Previous)} was silent for {record.Silence.TotalSeconds:0.0} s"),
+        ElectionCause.LeaderSilent =>
+            FormattableString.Invariant($"{nameOf(record.Previous)} was silent for {record.Silence.TotalSeconds:0.0} s"),
         _ => "",
     };
 }

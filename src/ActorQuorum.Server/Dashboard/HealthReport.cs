@@ -4,7 +4,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Says in words whether a cluster is healthy, and what to do if not.</summary>
+/// <summary>Describes the health of a cluster in plain language, with a remedy for each problem.</summary>
 internal sealed class HealthReport
 {
     /// <summary>Longer than elections take, even on a busy machine.</summary>
@@ -17,18 +17,15 @@ internal sealed class HealthReport
     private readonly Func<MemberId, string> _nameOf;
     private readonly List<Notice> _notices = [];
 
-    /// <summary>Examines a cluster.</summary>
-    /// <param name="members">The members, as this node sees them.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="leaderless">How long this node has known no leader. Null if it knows one.</param>
-    /// <param name="alarms">The active alarms.</param>
-    /// <param name="nameOf">Returns the name of a member.</param>
-    public HealthReport(IReadOnlyList<ObservedMember> members, MemberId self, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> nameOf)
+    /// <summary><paramref name="leaderless"/> is how long this node has been without a leader, or null if it has one.</summary>
+    public HealthReport(
+        IReadOnlyList<ObservedMember> members, MemberId self, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> nameOf)
     {
         (_members, _nameOf) = (members, nameOf);
         if (members.All(member => member.Info.Id != self))
         {
-            (Health, Headline, Explanation) = (Health.Bad, "This node was removed from the cluster", "Stop it, or add it again. Use the page of another node.");
+            (Health, Headline, Explanation) =
+                (Health.Bad, "This node was removed from the cluster", "Stop it, or add it again. Use another node's page.");
             return;
         }
 
@@ -40,10 +37,8 @@ internal sealed class HealthReport
         _notices.Sort((one, other) => other.Severity.CompareTo(one.Severity));
     }
 
-    /// <summary>The health of the cluster.</summary>
     public Health Health { get; }
 
-    /// <summary>The health in a few words.</summary>
     public string Headline { get; }
 
     /// <summary>The consequences for clients, and the number of members that can still fail.</summary>
@@ -72,7 +67,7 @@ internal sealed class HealthReport
         {
             > 1 => $"The cluster keeps working if {spare} more members fail.",
             1 => "The cluster keeps working if one more member fails.",
-            _ when Voters == 1 => "The cluster has one voting member, so it survives no failure. Add two members to survive one.",
+            _ when Voters == 1 => "The cluster has one voting member, so it cannot survive a failure. Add two more members.",
             _ when Voters == 2 => "The cluster has two voting members and needs both. Add a third one to survive a failure.",
             _ => "If one more member fails, the cluster stops serving clients.",
         });
@@ -91,13 +86,15 @@ internal sealed class HealthReport
         {
             Add(
                 Health.Impaired, "Are the missing members lost for good?",
-                "Then aq recover makes a new cluster of a remaining node and its data (docs/guides/replace-a-lost-member.md).");
-            return (Health.Bad, "No quorum", $"{Ready} of {Voters} voting members can be reached from here, and {Needed} are needed. Until then, clients cannot write.");
+                "If so, use aq recover to create a new cluster from a surviving node (docs/guides/replace-a-lost-member.md).");
+            return (Health.Bad, "No quorum",
+                $"{Ready} of {Voters} voting members can be reached from here, and {Needed} are needed. Clients cannot write.");
         }
 
         return time < s_electionPatience
             ? (Health.Impaired, "Electing a leader", "Requests wait until there is one. This takes about a second.")
-            : (Health.Bad, "No leader", $"A majority is connected, but has elected nobody for {time.TotalSeconds:0} s. Look at the logs of the members.");
+            : (Health.Bad, "No leader",
+                $"A majority is connected, but has not elected a leader for {time.TotalSeconds:0} s. Check the members' logs.");
     }
 
     private void AddMembers()
@@ -106,15 +103,20 @@ internal sealed class HealthReport
         {
             var (name, peer) = (_nameOf(member.Info.Id), member.Info.PeerAddress);
             if (member.Summary is { CanVote: false } && !member.Info.IsLearner)
-                Add(Health.Impaired, $"{name} has a new data directory and cannot vote yet.", "Wait until a majority of the others has accepted it.");
+                Add(
+                    Health.Impaired, $"{name} has a new data directory and cannot vote yet.",
+                    "Wait until a majority of the others has accepted it.");
             else if (member.Role == "silent")
-                Add(Health.Impaired, $"{name} is connected, but does not answer.", "It may be overloaded, or run another version. Look at its log.");
+                Add(
+                    Health.Impaired, $"{name} is connected, but does not answer.",
+                    "It may be overloaded or running a different version. Check its log.");
             else if (member.Summary is null)
                 Add(Health.Impaired, $"{name} cannot be reached.", $"Start it, or check the network between this node and {peer}.");
         }
 
         string[] versions = [.. _members.Select(member => member.Summary?.Version).OfType<string>().Distinct()];
-        if (versions.Length > 1) Add(Health.Good, $"The members run different versions: {string.Join(", ", versions)}.", "Update the remaining ones soon.");
+        if (versions.Length > 1)
+            Add(Health.Good, $"The members run different versions: {string.Join(", ", versions)}.", "Update the remaining ones soon.");
     }
 
     private void AddSpace()
@@ -124,9 +126,13 @@ internal sealed class HealthReport
             if (member.Summary is not { } summary) continue;
             var name = _nameOf(member.Info.Id);
             if (summary.FreeBytes < LowDiskBytes)
-                Add(Health.Impaired, $"The disk of {name} has only {summary.FreeBytes >> 20} MiB left.", "Free some space, before the cluster refuses writes.");
+                Add(
+                    Health.Impaired, $"The disk of {name} has only {summary.FreeBytes >> 20} MiB left.",
+                    "Free some space before the cluster starts refusing writes.");
             if (summary.StateSizeBytes > summary.StateQuotaBytes * FullShare)
-                Add(Health.Impaired, $"The store of {name} has nearly reached its quota.", "Delete keys, or raise storage.quota on all members.");
+                Add(
+                    Health.Impaired, $"The store of {name} has nearly reached its quota.",
+                    "Delete keys, or raise storage.quota on all members.");
         }
     }
 
@@ -134,14 +140,23 @@ internal sealed class HealthReport
     {
         var name = alarm.MemberId == 0 ? "" : _nameOf(new(alarm.MemberId));
         if (isOfClient)
-            Add(Health.Bad, $"A client has activated the alarm {alarm.Type.ToString().ToUpperInvariant()}. Writes are refused.", "Find out why. Then end it with: etcdctl alarm disarm");
+            Add(
+                Health.Bad, $"A client has activated the alarm {alarm.Type.ToString().ToUpperInvariant()}. Writes are refused.",
+                "Find out why. Then clear it with: etcdctl alarm disarm");
         else if (alarm.Type == AlarmType.Nospace)
-            Add(Health.Bad, $"{name} has no space left. Writes are refused.", "Free space on its disk, delete keys, or raise storage.quota. Then writes go on by themselves.");
+            Add(
+                Health.Bad, $"{name} has no space left. Writes are refused.",
+                "Free space on its disk, delete keys, or raise storage.quota. Writes then resume automatically.");
         else if (name.Length > 0)
-            Add(Health.Impaired, $"The data of {name} differ from those of the majority.", $"{name} replaces them by itself. Check its memory and its disk.");
+            Add(
+                Health.Impaired, $"The data on {name} differs from the majority's.",
+                $"{name} replaces its data automatically. Check its memory and its disk.");
         else
-            Add(Health.Bad, "The data of the members differ, and no majority agrees. Reads and writes are refused.", "Find the member with the right data (aq get --endpoints), and reset the others.");
+            Add(
+                Health.Bad, "The members have different data, and no majority agrees. Reads and writes are refused.",
+                "Find the member with the right data (aq get --endpoints), and reset the others.");
     }
 
-    private void Add(Health severity, string problem, string remedy) => _notices.Add(new() { Severity = severity, Problem = problem, Remedy = remedy });
+    private void Add(Health severity, string problem, string remedy) =>
+        _notices.Add(new() { Severity = severity, Problem = problem, Remedy = remedy });
 }

@@ -14,13 +14,12 @@ internal sealed class ObservedMember
     private TimeSpan? _heard;
     private bool _isConnected;
 
-    /// <summary>The member.</summary>
     public required MemberInfo Info { get; set; }
 
-    /// <summary>The time since its last answer. Null if it has never answered.</summary>
+    /// <summary>The time since the member last responded, or null if it never has.</summary>
     public TimeSpan? Silence { get; private set; }
 
-    /// <summary>Its latest state. Null if it does not answer.</summary>
+    /// <summary>The member's latest state, or null if it is not responding.</summary>
     public NodeSummary? Summary { get; private set; }
 
     /// <summary>The member's role, or why it does not answer.</summary>
@@ -32,21 +31,19 @@ internal sealed class ObservedMember
         _ => "candidate",
     };
 
-    /// <summary>Whether it answers and can vote.</summary>
     public bool IsReadyVoter => !Info.IsLearner && Summary is { CanVote: true };
 
-    /// <summary>The average number of requests per second in the last seconds. Null until there are two answers.</summary>
+    /// <summary>The average requests per second over the last few seconds. Null until there are two samples.</summary>
     public double? RequestRate => _summaries.Count > 1 && _summaries.Peek() is var first && Summary is { } last
         ? (last.Requests - first.Requests) / (last.Uptime - first.Uptime).TotalSeconds
         : null;
 
-    /// <summary>The recent flushes, counted by duration. If there were none, all flushes since its start.</summary>
+    /// <summary>A histogram of recent flush durations, or of all flushes since startup if none are recent.</summary>
     public IReadOnlyList<long> Flushes => Latest(summary => summary.FlushDurations);
 
-    /// <summary>The recent writes, counted by duration. Only the leader has any.</summary>
+    /// <summary>A histogram of recent write durations. Only the leader records writes.</summary>
     public IReadOnlyList<long> Writes => Latest(summary => summary.WriteDurations);
 
-    /// <summary>Records an answer, or that there was none.</summary>
     public void Add(SurveyedMember surveyed, TimeSpan now)
     {
         (Info, _isConnected) = (surveyed.Member, surveyed.IsConnected);

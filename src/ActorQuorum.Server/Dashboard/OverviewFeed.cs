@@ -4,10 +4,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Makes one overview a second for all readers. Without readers, it does nothing.</summary>
-/// <param name="node">The node.</param>
-/// <param name="surveys">Asks the other members.</param>
-/// <param name="time">The clock.</param>
+/// <summary>Produces one overview per second, shared by all readers. It is idle while there are no readers.</summary>
 internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -20,7 +17,6 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
     private bool _isRunning;
 
     /// <summary>Returns the latest overview, and then each new one. A slow reader misses some.</summary>
-    /// <param name="cancellationToken">Ends the sequence.</param>
     /// <exception cref="QuorumException">The node has stopped.</exception>
     public async IAsyncEnumerable<ClusterOverview> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -78,7 +74,6 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
         }
     }
 
-    /// <summary>Gives the overview, or the error, to all readers.</summary>
     /// <returns>Whether there are readers.</returns>
     private bool Publish(ClusterOverview? overview, Exception? failure)
     {
@@ -91,7 +86,7 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
             if (overview is not null) told.SetResult(overview);
             else told.SetException(failure!);
 
-            // Without readers, nobody else looks at the exception.
+            // Mark the exception as observed, in case there are no readers.
             _ = told.Task.Exception;
             return _isRunning;
         }

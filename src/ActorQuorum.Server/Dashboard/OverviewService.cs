@@ -6,16 +6,13 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>ActorQuorum's own service for the web page: the whole cluster, live.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Checks the users of calls.</param>
-/// <param name="time">The clock.</param>
+/// <summary>Streams live cluster overviews to the web page. It is not part of etcd's API.</summary>
 internal sealed class OverviewService(IQuorumNode node, CallAccess access, TimeProvider time) : Overview.OverviewBase
 {
     private readonly OverviewFeed? _feed = node is ISurveyNode surveys ? new(node, surveys, time) : null;
 
-    /// <inheritdoc/>
-    public override async Task Watch(OverviewRequest request, IServerStreamWriter<ClusterOverview> responseStream, ServerCallContext context)
+    public override async Task Watch(
+        OverviewRequest request, IServerStreamWriter<ClusterOverview> responseStream, ServerCallContext context)
     {
         if (_feed is null) throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no overview").ToException();
         await foreach (var overview in _feed.ReadAsync(context.CancellationToken))

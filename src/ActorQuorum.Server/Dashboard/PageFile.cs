@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>A file of the web page. All of them are embedded in this assembly, so the page needs no internet and no build step.</summary>
+/// <summary>A file of the web page. The files are embedded, so the page needs no internet access and no build step.</summary>
 internal sealed class PageFile
 {
     private const string Folder = "Dashboard/Pages/";
 
-    // Browsers compare the ETag each time, so a new release shows at once.
+    // Browsers revalidate the ETag on every request, so they pick up a new release immediately.
     private const string Caching = "no-cache";
 
     /// <summary>The page runs only its own scripts, and no other site can embed it.</summary>
@@ -41,10 +41,8 @@ internal sealed class PageFile
         _compressed = compressed.ToArray();
     }
 
-    /// <summary>Returns the file of a path, or null.</summary>
     public static PageFile? Find(string path) => path == "/" ? s_files.Value["/index.html"] : s_files.Value.GetValueOrDefault(path);
 
-    /// <summary>Answers a GET request for the file.</summary>
     public async Task SendAsync(HttpContext context)
     {
         var (request, response) = (context.Request.Headers, context.Response);

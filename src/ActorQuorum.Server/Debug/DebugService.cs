@@ -51,7 +51,8 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             QueuedMessages = peer.QueuedMessages,
             QueuedBytes = peer.QueuedBytes,
         }));
-        response.Queues.AddRange(seen.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
+        response.Queues.AddRange(
+            seen.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
         return response;
     }
 

@@ -22,16 +22,16 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Endpoints;
 
-/// <summary>The API of a node in a program that has its own Kestrel. It starts after the node, and ends with the program.</summary>
+/// <summary>Serves a node's API from the host application's own Kestrel. It starts after the node and stops with the host.</summary>
 internal sealed class ProgramApi : IDisposable
 {
     private static readonly FileDescriptor[] s_services =
     [
-        ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor, SoloReflection.Descriptor,
-        OverviewReflection.Descriptor,
+        ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor,
+        SoloReflection.Descriptor, OverviewReflection.Descriptor,
     ];
 
-    // When the program stops, current calls have this time to end. Kestrel would wait much longer for watches.
+    // How long calls in progress may continue at shutdown. Without this limit, Kestrel would wait much longer for open watches.
     private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300);
 
     private readonly IServiceProvider _program;
@@ -40,11 +40,10 @@ internal sealed class ProgramApi : IDisposable
     private readonly Lazy<EtcdApi> _api;
     private readonly CancellationTokenSource _ending = new();
 
-    // A program can map the API and the web page, which both need it.
+    // One instance per node, shared if the host maps both the API and the web page.
     private static readonly ConditionalWeakTable<QuorumStart, ProgramApi> s_apis = [];
 
-    /// <summary>Prepares the API. It is created after the program has started, or for the first request.</summary>
-    /// <exception cref="InvalidOperationException">The node has settings for its own server.</exception>
+    /// <summary>The API itself is created once the host has started, or on the first request if that comes earlier.</summary>
     private ProgramApi(IServiceProvider program, NodeOptions options)
     {
         RefuseServerSettings(options.Server);
@@ -68,13 +67,13 @@ internal sealed class ProgramApi : IDisposable
 
     public static IEnumerable<string> PagePaths => NodePages.Paths;
 
-    /// <summary>Returns the API of the program's node.</summary>
-    /// <exception cref="InvalidOperationException">There is no node, or it has settings for its own server.</exception>
+    /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
     public static ProgramApi Of(IServiceProvider program) => program.GetService<QuorumStart>() is { } start
         ? s_apis.GetValue(start, _ => new(program, start.Options))
-        : throw new InvalidOperationException("There is no node to serve: call builder.Services.AddActorQuorum(builder.Configuration) first.");
+        : throw new InvalidOperationException(
+            "There is no node to serve: call builder.Services.AddActorQuorum(builder.Configuration) first.");
 
-    /// <summary>Answers a request below a prefix, where the program has mapped the web page.</summary>
+    /// <summary>Handles a request under the prefix at which the host mapped the web page.</summary>
     /// <param name="context">The request.</param>
     /// <param name="path">The path below the prefix. Null for the prefix itself.</param>
     public async Task AnswerAsync(HttpContext context, string? path)
@@ -83,7 +82,7 @@ internal sealed class ProgramApi : IDisposable
         var (whole, rest) = (request.Path, "/" + path);
         if (!whole.Value!.EndsWith(rest, StringComparison.Ordinal))
         {
-            // The addresses in the page are relative, so its own address must end with a slash.
+            // The page uses relative URLs, so its own URL must end with a slash.
             context.Response.Redirect(whole.Value[(whole.Value.LastIndexOf('/') + 1)..] + "/");
             return;
         }
@@ -115,7 +114,7 @@ internal sealed class ProgramApi : IDisposable
             context.Features.Set<IServiceProvidersFeature>(api);
             await api.AnswerAsync(context);
 
-            // The program's middleware may block, and other answers must not wait for it (AnswerBatches).
+            // The host's middleware may block. Yield, so that it does not delay other responses in the same batch (AnswerBatches).
             await Task.Yield();
         }
         finally
@@ -136,7 +135,8 @@ internal sealed class ProgramApi : IDisposable
         var setting = server.Tls is not null ? "server.tls" : server.AdminAddress is not null ? "server.admin-address" : null;
         if (setting is null) return;
         throw new InvalidOperationException(
-            $"{setting} cannot be used with MapActorQuorum, because the program's own Kestrel listens. Remove it from the node's settings, and configure Kestrel instead.");
+            $"{setting} cannot be used with MapActorQuorum, because the application's own Kestrel accepts the connections. "
+            + "Remove it from the node's settings, and configure Kestrel instead.");
     }
 
     /// <summary>For some commands, etcdctl 3.4 sends a URL instead of host:port.</summary>
@@ -148,7 +148,8 @@ internal sealed class ProgramApi : IDisposable
     }
 
     private EtcdApi Create() => new(
-        _program.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server, admin: null, isTls: null, TimeProvider.System, _log);
+        _program.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
+        admin: null, isTls: null, TimeProvider.System, _log);
 
     private void OnStarted()
     {
@@ -157,10 +158,12 @@ internal sealed class ProgramApi : IDisposable
         var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.Client ?? "";
         var addresses = _program.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         var port = client[(client.LastIndexOf(':') + 1)..];
-        if (client.Length > 0 && addresses.Count > 0 && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))
+        if (client.Length > 0 && addresses.Count > 0
+            && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))
         {
             _log.LogInformation(
-                "{Node} reports the client address {Client}, but this program listens at {Addresses}. If clients cannot connect, change one of them",
+                "{Node} reports the client address {Client}, but this program listens at {Addresses}. "
+                + "If clients cannot connect, change one of them",
                 _options.Name, client, string.Join(", ", addresses));
         }
     }

@@ -3,21 +3,22 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Serves etcd's API of a node in an ASP.NET Core program.</summary>
+/// <summary>Extension methods that serve a node's etcd API and web page from an ASP.NET Core application.</summary>
 public static class QuorumEndpointRouteBuilderExtensions
 {
-    // Other endpoints of the program come first, because /health and /metrics are common paths.
+    // The application's own endpoints take precedence, because /health and /metrics are common paths.
     private const int PageOrder = 1;
 
     /// <summary>
-    /// Serves etcd's v3 API over gRPC and JSON, and the pages <c>/health</c>, <c>/livez</c>, <c>/readyz</c>, <c>/version</c> and <c>/metrics</c>, for
-    /// the node that <c>AddActorQuorum</c> added. If the program has its own endpoint for one of the pages, that one answers.
+    /// Serves etcd's v3 API over gRPC and JSON for the node that <c>AddActorQuorum</c> registered, along with <c>/health</c>,
+    /// <c>/livez</c>, <c>/readyz</c>, <c>/version</c> and <c>/metrics</c>. If the application maps one of these five paths itself,
+    /// its endpoint takes precedence.
     /// </summary>
-    /// <remarks>Without TLS, gRPC needs a Kestrel endpoint that has only HTTP/2 (docs/guides/embed-a-node.md).</remarks>
-    /// <param name="endpoints">The program, usually a <see cref="WebApplication"/>.</param>
-    /// <returns>A builder for conventions of all these endpoints, such as <c>RequireHost</c>.</returns>
+    /// <remarks>Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint (docs/guides/embed-a-node.md).</remarks>
+    /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
+    /// <returns>A builder for adding conventions, such as <c>RequireHost</c>, to all these endpoints.</returns>
     /// <exception cref="InvalidOperationException">
-    /// No node was added, or it has settings that only its own server can fulfil: <c>server.tls</c> or <c>server.admin-address</c>.
+    /// No node is registered, or it has a setting that needs a standalone server: <c>server.tls</c> or <c>server.admin-address</c>.
     /// </exception>
     public static IEndpointConventionBuilder MapActorQuorum(this IEndpointRouteBuilder endpoints)
     {
@@ -29,16 +30,16 @@ public static class QuorumEndpointRouteBuilderExtensions
         return group;
     }
 
-    /// <summary>Serves the web page that shows the cluster of the node that <c>AddActorQuorum</c> added.</summary>
+    /// <summary>Serves the cluster's web page from the node that <c>AddActorQuorum</c> registered.</summary>
     /// <remarks>
-    /// The page uses the JSON API below the same path, so this method also works without <see cref="MapActorQuorum"/>. It has the same rules
-    /// for users and administrative calls (docs/reference/web-page.md).
+    /// The JSON API that the page needs is served under the same path, so <see cref="MapActorQuorum"/> is not required. The usual
+    /// access rules for users and administrative calls apply (docs/reference/web-page.md).
     /// </remarks>
-    /// <param name="endpoints">The program, usually a <see cref="WebApplication"/>.</param>
+    /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <param name="path">The path of the page, for example <c>/quorum</c>.</param>
-    /// <returns>A builder for conventions of the page, such as <c>RequireAuthorization</c>.</returns>
+    /// <returns>A builder for adding conventions, such as <c>RequireAuthorization</c>, to the page.</returns>
     /// <exception cref="InvalidOperationException">
-    /// No node was added, or it has settings that only its own server can fulfil: <c>server.tls</c> or <c>server.admin-address</c>.
+    /// No node is registered, or it has a setting that needs a standalone server: <c>server.tls</c> or <c>server.admin-address</c>.
     /// </exception>
     public static IEndpointConventionBuilder MapActorQuorumDashboard(this IEndpointRouteBuilder endpoints, string path = "/quorum")
     {

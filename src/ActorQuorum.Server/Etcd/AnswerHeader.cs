@@ -8,14 +8,13 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
 {
     private const int HeaderField = 1;
 
-    /// <summary>The size of the header as the first field of an answer.</summary>
+    /// <summary>The encoded size of the header, including its field tag and length.</summary>
     public int FieldSize => (int)WireWriter.LengthFieldSize(MessageSize);
 
     private int MessageSize =>
         WireWriter.NumberFieldSize(ClusterId) + WireWriter.NumberFieldSize(MemberId)
         + WireWriter.NumberFieldSize((ulong)Revision) + WireWriter.NumberFieldSize((ulong)Term);
 
-    /// <summary>Creates the header of an answer from <paramref name="node"/>.</summary>
     public static AnswerHeader Of(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
 
     public ResponseHeader ToMessage() => new() { ClusterId = ClusterId, MemberId = MemberId, Revision = Revision, RaftTerm = (ulong)Term };
@@ -34,11 +33,11 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
     }
 }
 
-/// <summary>Headers for the services whose answers are messages.</summary>
+/// <summary>Creates headers for the services that return generated protobuf messages.</summary>
 internal static class AnswerHeaders
 {
     public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Of(node.Status, revision).ToMessage();
 
-    /// <summary>The header of an answer that does not come from the store. It has the latest revision of this node.</summary>
+    /// <summary>Uses this node's latest revision, for responses that do not come from the store.</summary>
     public static ResponseHeader Header(this IQuorumNode node) => node.HeaderAt(node.Status.Revision);
 }

@@ -8,10 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>Checks the user of each call, and converts the exceptions of all services to etcd's codes and texts.</summary>
-/// <param name="access">Checks the user.</param>
-/// <param name="clients">Disconnects stalled clients.</param>
-/// <param name="log">Logs unexpected exceptions.</param>
+/// <summary>Authorizes each call, and converts exceptions from the services to etcd's status codes and messages.</summary>
 internal sealed class CallInterceptor(CallAccess access, SlowClients clients, ILogger log) : Interceptor
 {
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
@@ -64,7 +61,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
     }
 
-    /// <summary>A service can end a cancelled stream without an exception.</summary>
+    /// <summary>Needed because a service may return normally when its stream is cancelled.</summary>
     private static void ThrowIfLeaderIsLost(ServerCallContext context)
     {
         if (LeaderRequirement.IsLost(context.GetHttpContext()))
@@ -77,7 +74,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
     {
         if (error is QuorumException refused)
         {
-            // As in etcd, the services for locks and elections return the text of the store with the code Unknown.
+            // As in etcd, the Lock and Election services return the store's error message with the code Unknown.
             return refused.Error == QuorumError.Refused && context.Method.StartsWith("/v3", StringComparison.Ordinal)
                 ? new(StatusCode.Unknown, refused.Message)
                 : ErrorTable.StatusOf(refused.Error);
@@ -89,7 +86,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
             return ErrorTable.Cancelled;
         }
 
-        // A call that was cancelled can end in any exception, for example when it writes to a closed connection.
+        // A cancelled call can throw any exception, for example when it writes to a closed connection.
         if (context.CancellationToken.IsCancellationRequested)
         {
             var http = context.GetHttpContext();
@@ -98,7 +95,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
                 : ErrorTable.DeadlineExceeded;
         }
 
-        log.LogError(error, "{Method} failed because of an error in the server", context.Method);
+        log.LogError(error, "{Method} failed with an internal error", context.Method);
         return ErrorTable.Fault;
     }
 }

@@ -9,17 +9,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>etcd's Cluster service: lists and changes the members.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Checks the users of calls.</param>
-/// <param name="isTls">Whether clients use TLS; null if they use what the caller uses.</param>
+/// <summary>
+/// etcd's Cluster service. <paramref name="isTls"/> selects the scheme of client URLs. If it is null, the scheme of the current
+/// request is used.
+/// </summary>
 internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? isTls = false) : Cluster.ClusterBase
 {
     /// <summary>The cheapest query: it counts one key. Any linearizable query confirms that the node is up to date.</summary>
     public static ReadOnlyMemory<byte> Probe { get; } =
         Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
 
-    // etcd's answers about members have no revision.
+    // As in etcd, membership responses have no revision.
     private ResponseHeader Header => node.HeaderAt(revision: 0);
 
     /// <summary>No user is needed, because clients ask for the members before they log in.</summary>
@@ -49,7 +49,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request, ServerCallContext context)
     {
-        var members = await ChangeAsync(context, membership => membership.DetachAsync(Ids(request.ID, request.Others), context.CancellationToken));
+        var members = await ChangeAsync(
+            context, membership => membership.DetachAsync(Ids(request.ID, request.Others), context.CancellationToken));
         return new MemberRemoveResponse { Header = Header, Members = { members } };
     }
 
@@ -62,11 +63,13 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberPromoteResponse> MemberPromote(MemberPromoteRequest request, ServerCallContext context)
     {
-        var members = await ChangeAsync(context, membership => membership.PromoteAsync(Ids(request.ID, request.Others), context.CancellationToken));
+        var members = await ChangeAsync(
+            context, membership => membership.PromoteAsync(Ids(request.ID, request.Others), context.CancellationToken));
         return new MemberPromoteResponse { Header = Header, Members = { members } };
     }
 
-    private static MemberId[] Ids(ulong first, IEnumerable<ulong> others) => [.. others.Prepend(first).Distinct().Select(id => new MemberId(id))];
+    private static MemberId[] Ids(ulong first, IEnumerable<ulong> others) =>
+        [.. others.Prepend(first).Distinct().Select(id => new MemberId(id))];
 
     private IEnumerable<KeyValues.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
     {

@@ -6,7 +6,6 @@ namespace ActorQuorum.Server.Etcd;
 /// <summary>The gRPC status of each error. etcd's clients use the code and the text to decide whether to retry.</summary>
 internal static class ErrorTable
 {
-    /// <summary>The request is over the size limit.</summary>
     public static Status TooLarge => new(StatusCode.InvalidArgument, "etcdserver: request is too large");
 
     /// <summary>A member's name or address is invalid.</summary>
@@ -16,10 +15,9 @@ internal static class ErrorTable
 
     public static Status NotLeader => new(StatusCode.FailedPrecondition, "etcdserver: not leader");
 
-    /// <summary>The chosen leader is not a voter of this cluster.</summary>
+    /// <summary>The target of a leadership transfer is not a voter in this cluster.</summary>
     public static Status BadSuccessor => new(StatusCode.FailedPrecondition, "etcdserver: bad leader transferee");
 
-    /// <summary>The chosen leader did not take over in time.</summary>
     public static Status TransferTimedOut => new(StatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long");
 
     /// <summary>Too many requests are waiting, or they need too much memory.</summary>
@@ -29,13 +27,12 @@ internal static class ErrorTable
 
     public static Status Cancelled => new(StatusCode.Cancelled, "context canceled");
 
-    /// <summary>The client's bytes are not a message of the method.</summary>
+    /// <summary>The request cannot be parsed as the method's message type.</summary>
     public static Status NotAMessage => new(StatusCode.Internal, Refusal.NotAMessage.Error);
 
     /// <summary>The server has a bug. The client gets no details.</summary>
-    public static Status Fault => new(StatusCode.Internal, "actorquorum: an error in the server; its log has the details");
+    public static Status Fault => new(StatusCode.Internal, "actorquorum: internal error; see the server log for details");
 
-    /// <summary>The status of a request that the node did not answer.</summary>
     public static Status StatusOf(QuorumError error) => error switch
     {
         QuorumError.NoLeader or QuorumError.LeaderUnreachable => NoLeader,
@@ -46,13 +43,16 @@ internal static class ErrorTable
         QuorumError.NoSpace => new(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
         QuorumError.Stopped => new(StatusCode.Unavailable, "etcdserver: server stopped"),
         QuorumError.NotAMember => new(StatusCode.Unavailable, "actorquorum: this node is not part of a cluster"),
-        QuorumError.ChangeInProgress => new(StatusCode.FailedPrecondition, "actorquorum: another change of the membership is in progress"),
+        QuorumError.ChangeInProgress => new(StatusCode.FailedPrecondition, "actorquorum: another membership change is in progress"),
         QuorumError.AlreadyAMember => new(StatusCode.FailedPrecondition, "etcdserver: Peer URLs already exists"),
         QuorumError.NoSuchMember => new(StatusCode.NotFound, "etcdserver: member not found"),
         QuorumError.NotALearner => new(StatusCode.FailedPrecondition, "etcdserver: can only promote a learner member"),
-        QuorumError.LearnerBehind => new(StatusCode.FailedPrecondition, "etcdserver: can only promote a learner member which is in sync with leader"),
-        QuorumError.TooFewVoters => new(StatusCode.FailedPrecondition, "etcdserver: re-configuration failed due to not enough started members"),
-        QuorumError.TooManyMembers => new(StatusCode.FailedPrecondition, "actorquorum: the cluster already has the maximum number of members"),
+        QuorumError.LearnerBehind =>
+            new(StatusCode.FailedPrecondition, "etcdserver: can only promote a learner member which is in sync with leader"),
+        QuorumError.TooFewVoters =>
+            new(StatusCode.FailedPrecondition, "etcdserver: re-configuration failed due to not enough started members"),
+        QuorumError.TooManyMembers =>
+            new(StatusCode.FailedPrecondition, "actorquorum: the cluster already has the maximum number of members"),
         QuorumError.UnknownProcessor => new(StatusCode.Unimplemented, "actorquorum: there is no processor with this name"),
         QuorumError.ProcessorFailed => new(StatusCode.Aborted, "actorquorum: the processor failed, and its changes were discarded"),
         QuorumError.Refused => new(StatusCode.InvalidArgument, "actorquorum: the request was refused"),
@@ -61,10 +61,8 @@ internal static class ErrorTable
 
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 
-    /// <summary>The exception that ends a call whose request the store refuses.</summary>
     public static RpcException ToException(this Refusal refusal) => new Status((StatusCode)refusal.Code, refusal.Error).ToException();
 
-    /// <summary>Returns a successful result. Ends the call if the store refused the command.</summary>
     /// <exception cref="RpcException">The store refused the command.</exception>
     public static CommandResult OrThrow(this CommandResult result) =>
         result.IsSuccess ? result : throw new Status((StatusCode)result.Code, result.Error ?? "").ToException();

@@ -4,15 +4,15 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>The answer of the store. The header is written before the payload, which is not decoded.</summary>
-/// <param name="Header">The header.</param>
-/// <param name="Payload">The other fields of the message.</param>
-/// <param name="WrittenBytes">How much of the payload is written here. A <see cref="Grpc.LongAnswer"/> writes the rest.</param>
+/// <summary>
+/// A response from the store: a header, followed by the already encoded payload. The marshaller writes only the first
+/// <c>WrittenBytes</c> of the payload. The rest is sent as a <see cref="Grpc.LongAnswer"/>.
+/// </summary>
 internal sealed record StoreAnswer(AnswerHeader Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
 
 /// <summary>
-/// The base of etcd's KV service, without its message types. The bytes of a request go to the log as the client sent them, and the bytes of an
-/// answer come from the store. The generated base would decode and encode both.
+/// A base class for etcd's KV service that works on raw bytes. Requests go to the log as the client sent them, and responses come
+/// from the store already encoded. The generated base class would decode and re-encode both.
 /// </summary>
 internal abstract class KeyValueBase
 {

@@ -9,11 +9,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>etcd's KV service. It refuses invalid requests itself, so that they cost no log entry.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Finds the users of calls.</param>
-/// <param name="requestLimitBytes">The maximum size of a command.</param>
-/// <param name="memory">The memory for answers.</param>
+/// <summary>etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log.</summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
 {
     private readonly IBatchedNode? _batched = node as IBatchedNode;
@@ -36,7 +32,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return ProposeAsync(request, CommandKind.DeleteRange, context);
     }
 
-    /// <summary>A transaction that only reads costs no log entry.</summary>
+    /// <summary>A read-only transaction runs as a query and needs no log entry.</summary>
     public override Task<StoreAnswer> Txn(byte[] request, ServerCallContext context)
     {
         ThrowIf(TxnFields.Read(MessageOf(request), out var txn));
@@ -61,14 +57,15 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         }
     }
 
-    private async Task<StoreAnswer> QueryAsync(byte[] request, CommandKind kind, bool isSerializable, bool isShort, ServerCallContext context)
+    private async Task<StoreAnswer> QueryAsync(
+        byte[] request, CommandKind kind, bool isSerializable, bool isShort, ServerCallContext context)
     {
         var consistency = isSerializable ? Consistency.Serializable : Consistency.Linearizable;
         var caller = access.CallerOf(context);
         if (isSerializable) access.CheckUser(caller);
         var query = Command.Seal(request, kind, caller);
 
-        // A long query would delay the other answers of its batch.
+        // Only short queries are batched, because a long one would delay the rest of its batch.
         var result = await (isShort && BatchesOf(context) is { } batched
             ? batched.QueryInBatchAsync(query, consistency, context.CancellationToken)
             : node.QueryAsync(query, consistency, context.CancellationToken));
@@ -77,7 +74,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
 
     private async Task<StoreAnswer> ProposeAsync(byte[] request, CommandKind kind, ServerCallContext context)
     {
-        // The limit includes the prefix, as on the nodes, so that no node refuses the command later.
+        // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
         var command = Command.Seal(request, kind, access.CallerOf(context));
         if (command.Length > requestLimitBytes)
         {
@@ -89,7 +86,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return Answer(result, context, Refusal.AnswerLost);
     }
 
-    /// <summary>Returns the node if it can answer in batches. The gateway's answers are not batched, because converting them to JSON takes time.</summary>
+    /// <summary>Returns null for JSON calls, because converting a response to JSON would delay the rest of the batch.</summary>
     private IBatchedNode? BatchesOf(ServerCallContext context) => context is GatewayCallContext ? null : _batched;
 
     private StoreAnswer Answer(CommandResult result, ServerCallContext context, Refusal refusal)

@@ -12,9 +12,6 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>etcd's Lease service.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Finds the user of a call.</param>
-/// <param name="memory">The memory for answers.</param>
 internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Lease.LeaseBase
 {
     /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
@@ -38,14 +35,16 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     }
 
     /// <summary>
-    /// Renews leases. Clients send the keep-alives of all their leases on one stream, so several are sent to the leader at the same time.
-    /// The answers are in the order of the requests.
+    /// Clients send the keep-alives for all their leases on one stream, so they are forwarded to the leader concurrently. Responses
+    /// are sent in request order.
     /// </summary>
     public override async Task LeaseKeepAlive(
-        IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context)
+        IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
+        ServerCallContext context)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var pending = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
+        var pending = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(
+            new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
         var reading = ReadAsync(requestStream, pending.Writer, context, ending.Token);
         try
         {
@@ -67,10 +66,12 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     {
         var caller = access.CallerOf(context);
 
-        // The leader does not check the user, and without the keys no permission is needed.
+        // Check the user here, because the leader does not. Key permissions are needed only if the keys are requested.
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
-        var keys = time is not null && request.Keys ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken) : time;
+        var keys = time is not null && request.Keys
+            ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
+            : time;
         if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
         memory.Hold(keys.Payload.Length, context, Refusal.NoMemory);
         var answer = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
@@ -81,7 +82,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        var result = await node.QueryAsync(LeaseRequests.All(access.CallerOf(context)), Consistency.Linearizable, context.CancellationToken);
+        var result = await node.QueryAsync(
+            LeaseRequests.All(access.CallerOf(context)), Consistency.Linearizable, context.CancellationToken);
         memory.Hold(result.OrThrow().Payload.Length, context, Refusal.NoMemory);
         var answer = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
@@ -95,7 +97,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         try
         {
             while (await requests.MoveNext(cancellationToken))
-                await pending.WriteAsync(KeepAliveAsync(requests.Current.ID, access.CallerOf(context), cancellationToken), cancellationToken);
+                await pending.WriteAsync(
+                    KeepAliveAsync(requests.Current.ID, access.CallerOf(context), cancellationToken), cancellationToken);
             pending.Complete();
         }
 #pragma warning disable CA1031 // The reader of the channel gets the exception.
@@ -111,7 +114,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     {
         // The leader renews a lease without checking permissions, so this node checks them first.
         access.CheckUser(caller);
-        if (access.State.IsEnabled) (await node.QueryAsync(LeaseRequests.Access(id, caller), Consistency.Serializable, cancellationToken)).OrThrow();
+        if (access.State.IsEnabled)
+            (await node.QueryAsync(LeaseRequests.Access(id, caller), Consistency.Serializable, cancellationToken)).OrThrow();
         var result = await QueryAsync(LeaseRequests.KeepAlive(id, caller), cancellationToken);
         return result is null
             ? new() { Header = node.Header(), ID = id }

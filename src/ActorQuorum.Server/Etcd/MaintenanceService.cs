@@ -9,8 +9,6 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>etcd's Maintenance service.</summary>
-/// <param name="node">The node.</param>
-/// <param name="time">The clock that detects stalled clients.</param>
 internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : Maintenance.MaintenanceBase
 {
     /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
@@ -34,7 +32,8 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
     }
 
     /// <summary>Does nothing, because a compaction frees memory and disk space automatically.</summary>
-    public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) => Task.FromResult(new DefragmentResponse());
+    public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
+        Task.FromResult(new DefragmentResponse());
 
     /// <summary>Returns a hash of all keys at the current revision.</summary>
     public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
@@ -76,8 +75,9 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         return new MoveLeaderResponse();
     }
 
-    /// <summary>Returns all data of the node. Its format is ActorQuorum's own (docs/storage.md, "A snapshot"), not etcd's.</summary>
-    public override async Task Snapshot(SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
+    /// <summary>Streams a snapshot of the node in ActorQuorum's own format (docs/storage.md, "A snapshot"), not etcd's.</summary>
+    public override async Task Snapshot(
+        SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
         if (node is not ISnapshotNode source)
         {
@@ -128,7 +128,7 @@ internal static class NodeAlarms
 {
     private static readonly ReadOnlyMemory<byte> s_all = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
 
-    /// <summary>Returns the active alarms as far as this node has applied them. Without an answer there are none.</summary>
+    /// <summary>Returns the active alarms from this node's local state, or an empty list if the query fails.</summary>
     public static async Task<IReadOnlyList<AlarmMember>> ReadAlarmsAsync(this IQuorumNode node, CancellationToken cancellationToken)
     {
         try

@@ -4,17 +4,15 @@ using ActorQuorum.KeyValues.Etcd;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
-/// Converts members between etcd's messages, which contain URLs, and ours, which contain host:port. The settings of each node decide about
-/// TLS, and all members of a cluster have the same.
+/// Converts between etcd's member URLs and ActorQuorum's host:port addresses. The scheme is not stored, because TLS is configured on
+/// each node and is the same for all members.
 /// </summary>
 internal static class MemberUrls
 {
     private const string Plain = "http://";
     private const string Tls = "https://";
 
-    /// <summary>Converts a member to etcd's message. Unknown fields stay empty, and clients then show the member as not started.</summary>
-    /// <param name="member">The member.</param>
-    /// <param name="isTls">Whether clients use TLS.</param>
+    /// <summary>Names and addresses that are not known yet stay empty, and clients then show the member as unstarted.</summary>
     public static Member ToWire(MemberInfo member, bool isTls)
     {
         var wire = new Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };
@@ -54,18 +52,18 @@ internal static class MemberUrls
             : null;
 
     private static NewMember? Of(string name, string peerUrl, string clientUrl) =>
-        (name.Length == 0 || MembersReader.ValidateName(name) is null) && AddressOf(peerUrl) is { } peer && AddressOf(clientUrl) is { } client
+        (name.Length == 0 || MembersReader.ValidateName(name) is null)
+        && AddressOf(peerUrl) is { } peer && AddressOf(clientUrl) is { } client
             ? new NewMember(name, peer, client)
             : null;
 
-    /// <summary>
-    /// Returns host:port of a URL, or an empty string if there is no URL. Returns null if a member cannot listen there: the URL needs a
-    /// port, and must not have a path.
-    /// </summary>
+    /// <summary>Returns the host:port of a URL, "" for an empty URL, or null if the URL has no port or has a path.</summary>
     private static string? AddressOf(string url)
     {
         if (url.Length == 0) return "";
         var scheme = url.StartsWith(Tls, StringComparison.Ordinal) ? Tls : Plain;
-        return url.StartsWith(scheme, StringComparison.Ordinal) && MembersReader.IsHostAndPort(url[scheme.Length..]) ? url[scheme.Length..] : null;
+        return url.StartsWith(scheme, StringComparison.Ordinal) && MembersReader.IsHostAndPort(url[scheme.Length..])
+            ? url[scheme.Length..]
+            : null;
     }
 }

@@ -18,11 +18,9 @@ internal static class SnapshotStream
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Sends a snapshot and disposes it. Each piece is read after the previous one was sent, so a slow client needs no extra memory.
-    /// </summary>
-    /// <exception cref="QuorumException">The node needs the disk space of the snapshot.</exception>
-    /// <exception cref="StalledClientException">The client took no piece for too long.</exception>
+    /// <summary>Sends a snapshot and disposes it. Only one chunk is in memory at a time, however slow the client is.</summary>
+    /// <exception cref="QuorumException">The node aborted the export to reclaim its disk space.</exception>
+    /// <exception cref="StalledClientException">The client stopped reading.</exception>
     public static async Task SendAsync(
         SnapshotExport export, ResponseHeader header, IAsyncStreamWriter<SnapshotResponse> client, TimeProvider time,
         CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>A client does not read its answer. It is disconnected, because it would not read an error either.</summary>
-/// <param name="message">The data that the client did not read, and the time.</param>
+/// <summary>
+/// Thrown when a client stops reading its response. The client is disconnected, because it would not read an error either.
+/// </summary>
 internal sealed class StalledClientException(string message) : Exception(message);

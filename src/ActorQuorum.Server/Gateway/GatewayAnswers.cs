@@ -9,10 +9,8 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
-/// Writes the answers of a stream like etcd 3.5: each one as <c>{"result":…}</c> on its own line, and an error as <c>{"error":…}</c>.
+/// Writes a response stream as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c> for an error.
 /// </summary>
-/// <param name="response">The HTTP response.</param>
-/// <param name="clients">Sends the answers.</param>
 internal sealed class GatewayAnswers(HttpResponse response, SlowClients clients) : IServerStreamWriter<IMessage>
 {
     public WriteOptions? WriteOptions { get; set; }

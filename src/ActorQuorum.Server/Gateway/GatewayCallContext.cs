@@ -3,12 +3,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>The gRPC context of a call that was made with JSON.</summary>
-/// <param name="http">The request.</param>
-/// <param name="method">The method's path in gRPC.</param>
-/// <param name="deadline">When the client stops waiting.</param>
-/// <param name="cancellationToken">Cancelled at the deadline, and when the client disconnects.</param>
-internal sealed class GatewayCallContext(HttpContext http, string method, DateTime deadline, CancellationToken cancellationToken) : ServerCallContext
+/// <summary>The gRPC context for a call that arrived through the JSON gateway.</summary>
+internal sealed class GatewayCallContext(HttpContext http, string method, DateTime deadline, CancellationToken cancellationToken)
+    : ServerCallContext
 {
     private static readonly AuthContext s_anonymous = new(null, []);
 
@@ -23,7 +20,7 @@ internal sealed class GatewayCallContext(HttpContext http, string method, DateTi
 
     protected override DateTime DeadlineCore => deadline;
 
-    /// <summary>Empty. Services read the headers from the <see cref="HttpContext"/>, because some names are not valid here.</summary>
+    /// <summary>Always empty, because some HTTP header names are invalid in gRPC. Services use the <see cref="HttpContext"/>.</summary>
     protected override Metadata RequestHeadersCore { get; } = [];
 
     protected override CancellationToken CancellationTokenCore => cancellationToken;
@@ -38,7 +35,8 @@ internal sealed class GatewayCallContext(HttpContext http, string method, DateTi
 
     protected override IDictionary<object, object> UserStateCore => _state;
 
-    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException();
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
 }

@@ -16,7 +16,7 @@ internal static class GatewayJson
     private static readonly JsonFormatter s_formatter = new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
     private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
-    /// <summary>Reads a message. An empty text is an empty message.</summary>
+    /// <summary>Parses a message. Empty input is treated as an empty message.</summary>
     /// <exception cref="RpcException">The text is not a message of this type.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
@@ -32,8 +32,8 @@ internal static class GatewayJson
     }
 
     /// <summary>
-    /// Parses a message. If the strict parser fails, a lenient one allows unknown fields of newer clients, but it also ignores misspelled
-    /// enum values.
+    /// The lenient parser accepts unknown fields from newer clients. It is only a fallback, because it also ignores misspelled enum
+    /// values.
     /// </summary>
     private static IMessage Parse(string json, MessageDescriptor type)
     {

@@ -19,8 +19,7 @@ internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall Ca
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
 
-/// <summary>Collects the methods of all services for the gateway, as gRPC does for itself.</summary>
-/// <param name="interceptor">Handles the errors of the services, as for gRPC.</param>
+/// <summary>Binds the methods of all services for the JSON gateway. Calls pass through the same interceptor as gRPC calls.</summary>
 internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBase
 {
     private static readonly Dictionary<string, MethodDescriptor> s_descriptors =
@@ -33,7 +32,8 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
 
     public bool TryFind(string path, [NotNullWhen(true)] out GatewayMethod? method) => _methods.TryGetValue(path, out method);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
         Add(method, async (requests, answers, context) =>
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
@@ -53,7 +53,8 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
         Add(method, (requests, answers, context) => interceptor.DuplexStreamingServerHandler(
-            new Requests<TRequest>(requests, method.RequestMarshaller), new Answers<TRequest, TResponse>(answers, method), context, handler!));
+            new Requests<TRequest>(requests, method.RequestMarshaller), new Answers<TRequest, TResponse>(answers, method),
+            context, handler!));
 
     private static RpcException MissingRequest() => new(new Status(StatusCode.InvalidArgument, "EOF"));
 

@@ -9,16 +9,13 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Reads the requests of a stream: JSON documents in the body, each as soon as it has arrived.</summary>
-/// <param name="body">The body.</param>
-/// <param name="type">The type of the requests.</param>
-/// <param name="limitBytes">The maximum size of a document.</param>
-/// <param name="budget">The memory of all clients.</param>
-internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, int limitBytes, MemoryBudget budget) : IAsyncStreamReader<IMessage>, IDisposable
+/// <summary>Reads a request stream from an HTTP body, returning each JSON document as soon as it is complete.</summary>
+internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, int limitBytes, MemoryBudget budget)
+    : IAsyncStreamReader<IMessage>, IDisposable
 {
     private static readonly JsonReaderState s_start = new(new JsonReaderOptions { AllowMultipleValues = true });
 
-    // An incomplete document is not parsed again from its start.
+    // The reader state is saved, so that an incomplete document is not parsed from the start again.
     private JsonReaderState _state = s_start;
     private long _measuredBytes;
     private long _takenBytes;
@@ -33,7 +30,8 @@ internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, i
             var length = Measure(read.Buffer, read.IsCompleted);
             if ((length > 0 ? length : read.Buffer.Length) > limitBytes)
             {
-                throw new Status(StatusCode.ResourceExhausted, $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC").ToException();
+                var detail = $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC";
+                throw new Status(StatusCode.ResourceExhausted, detail).ToException();
             }
 
             if (read.Buffer.Length > _takenBytes && !TryTake(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
@@ -54,14 +52,13 @@ internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, i
         }
     }
 
-    /// <summary>Returns the memory of the documents that were read.</summary>
+    /// <summary>Returns the reserved memory to the budget. Also called after each document.</summary>
     public void Dispose()
     {
         budget.Return(_takenBytes);
         _takenBytes = 0;
     }
 
-    /// <summary>Takes memory for the unread documents.</summary>
     private bool TryTake(long sizeBytes)
     {
         if (!budget.TryTake(sizeBytes - _takenBytes)) return false;
@@ -91,7 +88,7 @@ internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, i
         }
         catch (Exception e) when (e is JsonException or IndexOutOfRangeException)
         {
-            // For half a literal, such as "n" before an empty segment, .NET throws the second exception.
+            // Utf8JsonReader throws IndexOutOfRangeException for a partial literal, such as "n" followed by an empty segment.
             throw new Status(StatusCode.InvalidArgument, e.Message).ToException();
         }
     }

@@ -2,12 +2,12 @@ using System.Collections.Frozen;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>The paths of etcd's gateway, and the gRPC method of each.</summary>
+/// <summary>Maps the paths of etcd's JSON gateway to gRPC methods.</summary>
 internal static class GatewayRoutes
 {
     public const string Prefix = "/v3/";
 
-    /// <summary>The prefix before etcd 3.4, which accepts both.</summary>
+    /// <summary>The prefix used before etcd 3.4. etcd 3.4 accepts both prefixes.</summary>
     public const string OlderPrefix = "/v3beta/";
 
     private static readonly FrozenDictionary<string, string> s_routes = new Dictionary<string, string>
@@ -68,7 +68,6 @@ internal static class GatewayRoutes
         ["actorquorum/overview"] = "/actorquorum.v1.Overview/Watch",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    /// <summary>The gRPC method of a path, or null.</summary>
     public static string? Find(string path)
     {
         var prefix = path.StartsWith(Prefix, StringComparison.Ordinal) ? Prefix : OlderPrefix;

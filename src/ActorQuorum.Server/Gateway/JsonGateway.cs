@@ -11,29 +11,21 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>
-/// etcd's JSON gateway. Each path belongs to a gRPC method, and the body contains its request, or its requests for a stream.
-/// </summary>
-/// <param name="methods">The methods of the services.</param>
-/// <param name="leader">Handles clients that require a leader.</param>
-/// <param name="messageLimitBytes">The maximum size of a message.</param>
-/// <param name="budget">The memory of all clients.</param>
-/// <param name="clients">Sends the answers.</param>
-/// <param name="instruments">Counts the calls.</param>
-/// <param name="time">Measures how long clients take.</param>
+/// <summary>etcd's JSON gateway. Each path maps to a gRPC method. The body contains one request, or several for a stream.</summary>
 internal sealed class JsonGateway(
-    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClients clients, ServerInstruments instruments,
-    TimeProvider time)
+    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClients clients,
+    ServerInstruments instruments, TimeProvider time)
 {
-    // Base64 turns three bytes into four. The rest is for names, white space and unknown fields.
+    // Base64 adds a third. The remaining margin is for field names, white space and unknown fields.
     private const int JsonBytesPerByte = 2;
 
     // gRPC has a similar limit for the messages of streams.
     private const int StreamDocumentBytes = 128 << 10;
 
-    /// <summary>Whether a path belongs to the gateway, even if it is unknown.</summary>
+    /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>
     public static bool Owns(string path) =>
-        path.StartsWith(GatewayRoutes.Prefix, StringComparison.Ordinal) || path.StartsWith(GatewayRoutes.OlderPrefix, StringComparison.Ordinal);
+        path.StartsWith(GatewayRoutes.Prefix, StringComparison.Ordinal)
+        || path.StartsWith(GatewayRoutes.OlderPrefix, StringComparison.Ordinal);
 
     public async Task AnswerAsync(HttpContext context)
     {
@@ -116,7 +108,7 @@ internal sealed class JsonGateway(
         }
         catch (BadHttpRequestException bad)
         {
-            // The body came too slowly or ended too early.
+            // The body arrived too slowly or was truncated.
             var reply = HttpReply.Failure(new Status(StatusCode.Cancelled, $"actorquorum: {bad.Message}"));
             return (StatusCode.Cancelled, reply with { HttpStatus = bad.StatusCode });
         }
@@ -160,7 +152,8 @@ internal sealed class JsonGateway(
         var size = message.CalculateSize();
         return size <= messageLimitBytes
             ? message
-            : throw new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({size} vs. {messageLimitBytes})").ToException();
+            : throw new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({size} vs. {messageLimitBytes})")
+                .ToException();
     }
 
     private static HttpReply ReplyOf(IMessage answer)

@@ -6,18 +6,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Counts large answers until the client has read them.</summary>
-/// <param name="budget">The memory of all clients.</param>
+/// <summary>Charges large responses to the memory budget until the client has read them.</summary>
 internal sealed class AnswerMemory(MemoryBudget budget)
 {
-    // As JSON, an answer is in memory as a message, and as a text in a buffer that doubles.
+    // A JSON response is in memory both as a message and as text, in a buffer that grows by doubling.
     private const int JsonCopies = 4;
     private const int JsonLimitBytes = 64 << 20;
 
-    /// <summary>Takes the memory for an answer, and returns it when the call has ended. A <see cref="LongAnswer"/> delays the end of the call.</summary>
-    /// <param name="sizeBytes">The size of the answer.</param>
-    /// <param name="context">The call.</param>
-    /// <param name="refusal">The error if there is not enough memory.</param>
+    /// <summary>
+    /// Reserves memory for a response until the call completes. A <see cref="LongAnswer"/> keeps the call open until the client has
+    /// read the response.
+    /// </summary>
     /// <exception cref="RpcException">The answer is too large for JSON, or there is not enough memory.</exception>
     public void Hold(int sizeBytes, ServerCallContext context, Refusal refusal)
     {
@@ -25,7 +24,9 @@ internal sealed class AnswerMemory(MemoryBudget budget)
         var isJson = context is GatewayCallContext;
         if (isJson && sizeBytes > JsonLimitBytes)
             throw new Status(
-                StatusCode.ResourceExhausted, $"actorquorum: the answer of {sizeBytes} bytes exceeds the JSON limit of {JsonLimitBytes} bytes; set a limit, or use gRPC").ToException();
+                StatusCode.ResourceExhausted,
+                $"actorquorum: the answer of {sizeBytes} bytes exceeds the JSON limit of {JsonLimitBytes} bytes; set a limit, or use gRPC")
+                .ToException();
         var held = new Held(budget, isJson ? (long)sizeBytes * JsonCopies : sizeBytes);
         if (!budget.TryTake(held.SizeBytes)) throw refusal.ToException();
         var http = context.GetHttpContext();

@@ -10,19 +10,15 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>The middleware before the gRPC services: limits and counts calls.</summary>
-/// <param name="leader">Handles clients that require a leader.</param>
-/// <param name="limits">Limits the messages of unary calls.</param>
-/// <param name="budget">The memory of all clients.</param>
-/// <param name="clients">Sends long answers.</param>
-/// <param name="instruments">Counts the calls.</param>
+/// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
 internal sealed class GrpcCalls(
     LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, SlowClients clients, ServerInstruments instruments)
 {
     private const string StatusHeader = "grpc-status";
     private const string MessageHeader = "grpc-message";
 
-    // gRPC uses this text if it could not read the message. The interceptor handles all exceptions of services.
+    // gRPC's message for an unhandled exception. The interceptor handles all service exceptions, so it means that the request could
+    // not be parsed.
     private const string UnhandledMessage = "Exception was thrown by handler.";
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
@@ -75,10 +71,12 @@ internal sealed class GrpcCalls(
             budget.Return(takenBytes);
         }
 
-        instruments.Answered(ServerInstruments.Grpc, method?.FullName, StatusOf(context.Response), began, method is not (null or { Type: MethodType.Unary }));
+        instruments.Answered(
+            ServerInstruments.Grpc, method?.FullName, StatusOf(context.Response), began,
+            method is not (null or { Type: MethodType.Unary }));
     }
 
-    /// <summary>Writes a status without a message. It is sent in the headers, because there are no trailers.</summary>
+    /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>
     private static void Refuse(HttpResponse response, Status status)
     {
         response.ContentType = "application/grpc";

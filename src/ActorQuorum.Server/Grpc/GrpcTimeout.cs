@@ -10,7 +10,6 @@ internal static class GrpcTimeout
     // A timer cannot wait longer, and no call takes that long.
     private static readonly TimeSpan s_max = TimeSpan.FromDays(40);
 
-    /// <summary>Parses the header's value. Returns false if it is invalid.</summary>
     public static bool TryParse(string text, out TimeSpan timeout)
     {
         timeout = default;

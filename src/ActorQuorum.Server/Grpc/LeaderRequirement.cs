@@ -2,9 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Handles etcd's header <c>hasleader</c>. Its sender wants an error instead of waiting while the node has no leader.</summary>
-/// <param name="node">The node.</param>
-/// <param name="time">Measures how long there is no leader.</param>
+/// <summary>Handles etcd's <c>hasleader</c> header, which asks the node to fail a call instead of waiting for a leader.</summary>
 internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 {
     private const string Header = "hasleader";
@@ -19,7 +17,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     public bool IsBrokenBy(HttpRequest request) => node.Status.Leader.IsNone && IsIn(request);
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
-    /// <returns>Ends the supervision when disposed; null if the client requires no leader.</returns>
+    /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>
     public IAsyncDisposable? Supervise(HttpContext stream) => IsIn(stream.Request) ? new Supervision(node, time, stream) : null;
 
     /// <summary>Whether a stream was cancelled because there is no leader.</summary>

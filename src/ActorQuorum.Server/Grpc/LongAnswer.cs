@@ -1,5 +1,5 @@
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>A feature of a call with a long answer. The call ends when the client has read it, because its memory counts until then.</summary>
-/// <param name="Rest">The bytes that gRPC does not write, because it would copy all of them into Kestrel's buffers.</param>
+/// <summary>An HTTP feature that keeps a call open, and its memory reserved, until the client has read a large response.</summary>
+/// <param name="Rest">The bytes to write directly. gRPC would copy them all into Kestrel's buffers in one step.</param>
 internal sealed record LongAnswer(ReadOnlyMemory<byte> Rest);

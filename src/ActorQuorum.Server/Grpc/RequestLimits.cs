@@ -12,21 +12,19 @@ namespace ActorQuorum.Server.Grpc;
 /// Checks the size of a unary call's message before memory is used for it. gRPC buffers a message until it is complete, so many connections
 /// could otherwise use a lot of memory.
 /// </summary>
-/// <param name="messageLimitBytes">The maximum size of a message.</param>
-/// <param name="budget">The memory of all current requests.</param>
-/// <param name="time">Measures how long clients take.</param>
 internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, TimeProvider time)
 {
-    // A byte that says whether the message is compressed, and its length.
+    // A one-byte compression flag and a four-byte length.
     private const int FrameHeaderBytes = 5;
 
     // gRPC's own text.
     private static readonly Status s_tooMuch = new(StatusCode.Internal, "Additional data after the message received.");
 
     /// <summary>
-    /// Takes memory for the call and its message, and waits for the message, which stays unread. The caller returns the memory to the budget.
+    /// Reserves memory for the call and its message, and waits for the message without consuming it. The caller must return the
+    /// memory to the budget.
     /// </summary>
-    /// <returns>The bytes taken, and why the call is refused.</returns>
+    /// <returns>The number of bytes reserved, and an error status if the call is rejected.</returns>
     public async ValueTask<(int TakenBytes, Status Refusal)> EnterAsync(PipeReader body, CancellationToken cancellationToken)
     {
         var isExamined = false;
@@ -40,7 +38,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 var isSmall = result.TakenBytes <= MemoryBudget.CallBytes + MemoryBudget.SmallBytes;
                 var isWhole = bytes.Length >= FrameBytes(result.TakenBytes);
 
-                // The next reader gets bytes that were examined only when the body ends. It must wait for that anyway.
+                // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
+                // gRPC waits for the end anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
                 return read.IsCompleted || (isSmall && isWhole) ? result : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
             }
@@ -56,8 +55,9 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
 
     private static int FrameBytes(int takenBytes) => FrameHeaderBytes + takenBytes - MemoryBudget.CallBytes;
 
-    /// <summary>Waits for the end of the body. A client that sends it too slowly must not keep the memory from others.</summary>
-    private async ValueTask<(int TakenBytes, Status Refusal)> ReceiveAsync(PipeReader body, int takenBytes, CancellationToken cancellationToken)
+    /// <summary>Waits for the end of the body. Slow clients time out, so that they cannot hold memory that other calls need.</summary>
+    private async ValueTask<(int TakenBytes, Status Refusal)> ReceiveAsync(
+        PipeReader body, int takenBytes, CancellationToken cancellationToken)
     {
         var isReceived = false;
         using var sender = new SlowSender(time, cancellationToken);
@@ -97,9 +97,11 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         }
 
         var length = BinaryPrimitives.ReadUInt32BigEndian(header[1..]);
-        return length > messageLimitBytes
-                ? (0, new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageLimitBytes})"))
-            : budget.TryTake(length + MemoryBudget.CallBytes) ? ((int)length + MemoryBudget.CallBytes, Status.DefaultSuccess)
+        if (length > messageLimitBytes)
+            return (0, new Status(
+                StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageLimitBytes})"));
+        return budget.TryTake(length + MemoryBudget.CallBytes)
+            ? ((int)length + MemoryBudget.CallBytes, Status.DefaultSuccess)
             : (0, ErrorTable.TooManyRequests);
     }
 }

@@ -6,11 +6,9 @@ using Microsoft.AspNetCore.Routing;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>
-/// Adds the methods of a service to gRPC. The interceptor is called directly, because gRPC's own way needs two more async methods for each call.
+/// Registers a service's methods with gRPC. The interceptor is called directly, because gRPC's interceptor pipeline adds two async
+/// methods to every call.
 /// </summary>
-/// <param name="service">The service.</param>
-/// <param name="bind">The generated method that lists the methods of the service.</param>
-/// <param name="interceptor">Checks calls and handles errors.</param>
 internal sealed class ServiceMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, CallInterceptor interceptor)
     : IServiceMethodProvider<TService>
     where TService : class
@@ -21,17 +19,20 @@ internal sealed class ServiceMethods<TService>(TService service, Action<ServiceB
     {
         private readonly object[] _metadata = [new HttpMethodMetadata(["POST"])];
 
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
             context.AddUnaryMethod(method, _metadata, (_, request, call) => interceptor.UnaryServerHandler(request, call, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddServerStreamingMethod(
-                method, _metadata, (_, request, answers, call) => interceptor.ServerStreamingServerHandler(request, answers, call, handler!));
+                method, _metadata,
+                (_, request, answers, call) => interceptor.ServerStreamingServerHandler(request, answers, call, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddDuplexStreamingMethod(
-                method, _metadata, (_, requests, answers, call) => interceptor.DuplexStreamingServerHandler(requests, answers, call, handler!));
+                method, _metadata,
+                (_, requests, answers, call) => interceptor.DuplexStreamingServerHandler(requests, answers, call, handler!));
     }
 }

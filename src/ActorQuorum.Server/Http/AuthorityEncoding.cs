@@ -3,8 +3,8 @@ using System.Text;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Reads the authority of an HTTP/2 request. For some commands, etcdctl 3.4 sends a whole URL instead of host:port, which Kestrel would
-/// refuse. This encoding omits the scheme.
+/// Strips the scheme from the HTTP/2 <c>:authority</c> header. For some commands, etcdctl 3.4 sends a full URL instead of host:port,
+/// and Kestrel would reject it.
 /// </summary>
 internal sealed class AuthorityEncoding : Encoding
 {
@@ -12,7 +12,7 @@ internal sealed class AuthorityEncoding : Encoding
 
     private static ReadOnlySpan<byte> EndOfScheme => "://"u8;
 
-    /// <summary>Selects the encoding of a header. Null means Kestrel's own.</summary>
+    /// <summary>Returns null to use Kestrel's default encoding.</summary>
     public static Encoding? Of(string header) => header == ":authority" ? s_instance : null;
 
     public override int GetCharCount(byte[] bytes, int index, int count) => HostOf(bytes.AsSpan(index, count)).Length;

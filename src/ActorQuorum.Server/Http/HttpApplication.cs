@@ -9,7 +9,6 @@ namespace ActorQuorum.Server.Http;
 /// Passes Kestrel's requests to the API. It replaces ASP.NET Core's host, which would handle the signals of the whole process and trace
 /// each request.
 /// </summary>
-/// <param name="api">Answers the requests.</param>
 internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContext>
 {
     public HttpContext CreateContext(IFeatureCollection contextFeatures)
@@ -20,7 +19,7 @@ internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContex
             return new DefaultHttpContext(contextFeatures);
         }
 
-        // Kestrel reuses the memory of a finished request.
+        // Reuse the context from the previous request.
         if (container.HostContext is DefaultHttpContext used)
         {
             used.Initialize(contextFeatures);

@@ -10,9 +10,6 @@ namespace ActorQuorum.Server.Http;
 /// Reads the complete body of a request. A declared length is checked before memory is allocated. Without one, the buffer grows as data
 /// arrives.
 /// </summary>
-/// <param name="limitBytes">The maximum size of a body.</param>
-/// <param name="budget">The memory budget of all requests.</param>
-/// <param name="time">Measures how long clients take.</param>
 internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider time) : IDisposable
 {
     private const int SmallBytes = 4 << 10;
@@ -30,7 +27,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             return refused;
         }
 
-        // The memory of a small request counts as part of its call.
+        // A small body needs no timeout, because its memory counts as part of the call itself.
         using var sender = declaredBytes <= SmallBytes ? null : new SlowSender(time, cancellationToken);
         try
         {
@@ -80,7 +77,8 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
 
         if (wantedBytes > limitBytes)
         {
-            return new Status(StatusCode.ResourceExhausted, $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC");
+            return new Status(
+                StatusCode.ResourceExhausted, $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC");
         }
 
         var size = (int)Math.Min(limitBytes, Math.Max(wantedBytes, Math.Max(SmallBytes, 2L * _filledBytes)));

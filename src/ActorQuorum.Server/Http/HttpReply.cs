@@ -8,32 +8,28 @@ namespace ActorQuorum.Server.Http;
 
 internal readonly record struct HttpReply(int HttpStatus, string ContentType, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>The content type of JSON.</summary>
     public const string Json = "application/json";
 
-    /// <summary>Writes texts as etcd does, without escapes that only HTML needs.</summary>
-    public static readonly JsonWriterOptions JsonOptions = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>Like etcd, does not escape characters that are special only in HTML.</summary>
+    public static readonly JsonWriterOptions JsonOptions =
+        new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private const string PlainText = "text/plain; charset=utf-8";
 
-    /// <summary>The only allowed method of the path, if the request had another one.</summary>
+    /// <summary>The Allow header of a 405 response.</summary>
     public string? Allow { get; init; }
 
     /// <summary>The response for an unknown path, with the same text as in etcd.</summary>
     public static HttpReply NotFound(bool isBelowGateway) =>
         Text(StatusCodes.Status404NotFound, isBelowGateway ? "Not Found\n" : "404 page not found\n");
 
-    /// <summary>The response for a method that the path does not allow.</summary>
     public static HttpReply MethodNotAllowed(string? allow) =>
         Text(StatusCodes.Status405MethodNotAllowed, "Method Not Allowed\n") with { Allow = allow };
 
-    /// <summary>A plain-text response.</summary>
     public static HttpReply Text(int status, string text) => new(status, PlainText, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>A JSON response.</summary>
     public static HttpReply JsonText(int status, string json) => new(status, Json, Encoding.UTF8.GetBytes(json));
 
-    /// <summary>A JSON response from encoded bytes.</summary>
     public static HttpReply JsonBytes(ReadOnlyMemory<byte> json) => new(StatusCodes.Status200OK, Json, json);
 
     /// <summary>The response for a failed call, with the same body and HTTP status as from etcd's gateway.</summary>
@@ -52,14 +48,13 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
         return new HttpReply(HttpStatusOf(status.StatusCode), Json, body.WrittenMemory);
     }
 
-    /// <summary>Sends a short answer.</summary>
+    /// <summary>For short responses only, because there is no timeout for slow clients.</summary>
     public async Task SendAsync(HttpContext context)
     {
         WriteHead(context.Response);
         await context.Response.BodyWriter.WriteAsync(Body, context.RequestAborted);
     }
 
-    /// <summary>Sets the status and the headers.</summary>
     public void WriteHead(HttpResponse response)
     {
         response.StatusCode = HttpStatus;

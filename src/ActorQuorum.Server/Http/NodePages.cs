@@ -7,10 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>The pages that monitors and scripts read with GET, as in etcd.</summary>
-/// <param name="node">The node.</param>
-/// <param name="metrics">Its instruments.</param>
-/// <param name="admin">The separate address for metrics, or null.</param>
+/// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
 internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAddress? admin)
 {
     // As in etcd, a node that takes longer to confirm its state is not healthy.
@@ -18,7 +15,6 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
 
     public static IReadOnlyList<string> Paths { get; } = ["/health", "/livez", "/readyz", "/version", "/metrics"];
 
-    /// <summary>Returns the page of a path, or null.</summary>
     public Func<HttpContext, Task<HttpReply>>? Find(string path) => path switch
     {
         "/health" => HealthAsync,
@@ -30,8 +26,8 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
     };
 
     /// <summary>
-    /// Whether no alarm is active, the node has a leader, and a quorum confirms the node's state. With <c>serializable=true</c> only the node
-    /// itself is checked. <c>exclude</c> names an alarm to ignore.
+    /// The node is healthy if no alarm is active, it has a leader, and a linearizable read succeeds. With <c>serializable=true</c>,
+    /// only the node itself is checked. <c>exclude</c> specifies an alarm to ignore.
     /// </summary>
     private async Task<HttpReply> HealthAsync(HttpContext context)
     {
@@ -41,15 +37,17 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         var alarm = alarms.Select(active => NameOf(active.Alarm)).FirstOrDefault(name => !excluded.Contains(name));
         var reason = alarm is not null ? $"ALARM {alarm}"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
-            : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, context) is { } error ? $"RANGE ERROR:{error}"
+            : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, context) is { } error
+                ? $"RANGE ERROR:{error}"
             : null;
         return reason is null
             ? HttpReply.JsonText(StatusCodes.Status200OK, """{"health":"true","reason":""}""")
             : HttpReply.JsonText(StatusCodes.Status503ServiceUnavailable, $$"""{"health":"false","reason":"{{reason}}"}""");
     }
 
-    /// <summary>Whether the node answers. If not, it should be restarted.</summary>
-    private async Task<HttpReply> LivezAsync(HttpContext context) => Probe("serializable_read", await ReadAsync(Consistency.Serializable, context));
+    /// <summary>The liveness probe. If it fails, the node should be restarted.</summary>
+    private async Task<HttpReply> LivezAsync(HttpContext context) =>
+        Probe("serializable_read", await ReadAsync(Consistency.Serializable, context));
 
     private async Task<HttpReply> ReadyzAsync(HttpContext context)
     {
@@ -59,7 +57,9 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
             : Probe("linearizable_read", await ReadAsync(Consistency.Linearizable, context));
     }
 
-    /// <summary>Returns the alarms that concern clients of this node. If only the data of another member are damaged, this node serves them.</summary>
+    /// <summary>
+    /// Returns the alarms that affect this node's clients. Corruption on another member is ignored if this node still serves reads.
+    /// </summary>
     private async Task<IEnumerable<AlarmMember>> ReadAlarmsAsync(CancellationToken cancellationToken)
     {
         var alarms = await node.ReadAlarmsAsync(cancellationToken);
@@ -67,7 +67,9 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         try
         {
             var read = await node.QueryAsync(ClusterService.Probe, Consistency.Serializable, cancellationToken);
-            return read.IsSuccess ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value) : alarms;
+            return read.IsSuccess
+                ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value)
+                : alarms;
         }
         catch (QuorumException)
         {
@@ -103,7 +105,9 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
 
     private Task<HttpReply> MetricsAsync(HttpContext context) => Task.FromResult(admin is null || admin.IsUsedBy(context.Connection)
         ? HttpReply.Text(StatusCodes.Status200OK, PrometheusText.Write(metrics.Collect())) with { ContentType = PrometheusText.ContentType }
-        : HttpReply.Text(StatusCodes.Status404NotFound, "This node serves metrics at another address: see server.admin-address in its configuration.\n"));
+        : HttpReply.Text(
+            StatusCodes.Status404NotFound,
+            "This node serves metrics at another address: see server.admin-address in its configuration.\n"));
 
     private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
         StatusCodes.Status200OK,

@@ -7,12 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>Sends long answers as fast as clients read them, and disconnects clients that stop reading, because their answers need memory.</summary>
-/// <param name="time">Measures how long clients take.</param>
-/// <param name="log">Logs disconnected clients.</param>
+/// <summary>Writes large responses at the client's pace, and disconnects clients that stop reading, to free the memory.</summary>
 internal sealed class SlowClients(TimeProvider time, ILogger log)
 {
-    /// <summary>How long a client can take for the next piece of a request or an answer.</summary>
+    /// <summary>How long a client may take to send or read one chunk.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public const int PieceBytes = 32 << 10;
@@ -47,11 +45,12 @@ internal sealed class SlowClients(TimeProvider time, ILogger log)
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            Disconnect(context, new($"it read less than {PieceBytes >> 10} KiB of an answer of {sizeBytes} bytes in {Timeout.TotalSeconds} s"));
+            Disconnect(
+                context, new($"it read less than {PieceBytes >> 10} KiB of an answer of {sizeBytes} bytes in {Timeout.TotalSeconds} s"));
         }
     }
 
-    /// <summary>Disconnects a client that would not read an error either, and logs the reason.</summary>
+    /// <summary>Aborts the request without a status, which a stalled client would not read, and logs the reason.</summary>
     public void Disconnect(HttpContext context, StalledClientException stalled)
     {
         var connection = context.Connection;

@@ -8,12 +8,12 @@ namespace ActorQuorum.Server.Listening;
 /// The second address of a server (<c>server.admin-address</c>). It serves administrative calls and metrics, which the client address then
 /// refuses.
 /// </summary>
-/// <param name="listening">The address as Kestrel has bound it.</param>
 internal sealed class AdminAddress(ListenOptions listening)
 {
     public IPEndPoint EndPoint => listening.IPEndPoint!;
 
     public bool IsUsedBy(ConnectionInfo connection) =>
         connection.LocalPort == EndPoint.Port
-        && (EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any) || EndPoint.Address.Equals(connection.LocalIpAddress));
+        && (EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any)
+            || EndPoint.Address.Equals(connection.LocalIpAddress));
 }

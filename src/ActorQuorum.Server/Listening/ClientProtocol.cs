@@ -5,13 +5,13 @@ namespace ActorQuorum.Server.Listening;
 
 internal enum ClientProtocol
 {
-    /// <summary>HTTP/1, or anything that no other value describes.</summary>
+    /// <summary>HTTP/1, or anything unrecognized.</summary>
     Http1 = 0,
 
     /// <summary>HTTP/2 by prior knowledge.</summary>
     Http2,
 
-    /// <summary>TLS, with either of the two inside.</summary>
+    /// <summary>HTTP/1 or HTTP/2 over TLS.</summary>
     Tls,
 }
 
@@ -25,7 +25,7 @@ internal static class ProtocolDetector
     private static ReadOnlySpan<byte> Http2Preface => "PRI * HTTP/2.0\r\n"u8;
 
     /// <summary>
-    /// Reads the first bytes, without consuming them, until the protocol is certain. Returns null if the connection ended without a byte.
+    /// Peeks at the first bytes until the protocol is known. Returns null if the client disconnects without sending any.
     /// </summary>
     public static async ValueTask<ClientProtocol?> DetectAsync(PipeReader reader, CancellationToken cancellationToken)
     {
@@ -40,7 +40,7 @@ internal static class ProtocolDetector
                 continue;
             }
 
-            // The bytes stay unread, so the next reader gets them at once.
+            // Leave the bytes unconsumed and unexamined, so that the next read returns them immediately.
             var isEmpty = bytes.IsEmpty;
             reader.AdvanceTo(bytes.Start);
             return isEmpty ? null : protocol ?? ClientProtocol.Http1;

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>TLS at the client address. It uses the node's certificate, and checks those of clients.</summary>
+/// <summary>Server-side TLS for client connections. It presents the node's certificate and validates client certificates.</summary>
 internal sealed class ClientTls
 {
     private static readonly List<SslApplicationProtocol> s_protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
@@ -18,7 +18,6 @@ internal sealed class ClientTls
     private readonly TimeProvider _time;
     private readonly ReloadedFiles<Files> _files;
 
-    /// <summary>Reads the certificates.</summary>
     /// <exception cref="IOException">A file cannot be used.</exception>
     public ClientTls(ServerTlsOptions options, RefusedConnections refused, ILogger log, TimeProvider time)
     {
@@ -29,15 +28,13 @@ internal sealed class ClientTls
         if (AllowsPlain) log.LogWarning("clients can still connect without TLS: remove server.tls.allow-plain when all of them use it");
     }
 
-    /// <summary>Whether the port accepts plain connections too.</summary>
     public bool AllowsPlain => _options.AllowsPlain;
 
-    /// <summary>Makes the handshake.</summary>
-    /// <returns>The connection with the plain bytes; null if the handshake failed, which is logged.</returns>
+    /// <returns>The secured connection, or null if the handshake failed. Failures are logged.</returns>
     /// <exception cref="OperationCanceledException">The client was too slow.</exception>
     public async Task<TlsConnection?> SecureAsync(ConnectionContext connection, CancellationToken cancellationToken)
     {
-        // A handshake takes a millisecond of processor time. Other connections are accepted in the meantime.
+        // A handshake takes about a millisecond of CPU time, so do not run it on the accept loop.
         await Task.Yield();
         var stream = new SslStream(new PipeStream(connection.Transport));
         string? objection = null;
@@ -49,7 +46,8 @@ internal sealed class ClientTls
             AllowRenegotiation = false,
             ClientCertificateRequired = _options.ClientCertificates != ClientCertificates.Off,
             CertificateChainPolicy = CertificateFile.CreatePolicy(files.Authorities),
-            RemoteCertificateValidationCallback = (_, certificate, chain, errors) => (objection = Validate(certificate, chain, errors)) is null,
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                (objection = Validate(certificate, chain, errors)) is null,
         };
         try
         {
@@ -75,11 +73,15 @@ internal sealed class ClientTls
     {
         if (certificate is not X509Certificate2 shown)
         {
-            return _options.ClientCertificates == ClientCertificates.Required ? "it has no certificate, but server.tls.client-certificates is required" : null;
+            return _options.ClientCertificates == ClientCertificates.Required
+                ? "it has no certificate, but server.tls.client-certificates is required"
+                : null;
         }
 
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
-            ? CertificateFile.Explain(shown, chain, "its certificate is not meant for clients", "its certificate is not signed by an authority in server.tls.authority") + $": {shown.Subject}"
+            ? CertificateFile.Explain(
+                shown, chain, "its certificate is not meant for clients",
+                "its certificate is not signed by an authority in server.tls.authority") + $": {shown.Subject}"
             : null;
     }
 
@@ -90,10 +92,13 @@ internal sealed class ClientTls
             cause = inner;
         }
 
-        // OpenSSL's text for the client's reason.
+        // If the client rejected the certificate, OpenSSL's message contains the TLS alert that the client sent.
         var text = cause.Message.TrimEnd('.');
-        return text.Contains("alert", StringComparison.Ordinal) && (text.Contains("certificate", StringComparison.Ordinal) || text.Contains("unknown ca", StringComparison.Ordinal))
-            ? $"it refuses the certificate of this node ({text}): let the client trust the authority, and use a host name from the certificate"
+        var isCertificateAlert = text.Contains("alert", StringComparison.Ordinal)
+            && (text.Contains("certificate", StringComparison.Ordinal) || text.Contains("unknown ca", StringComparison.Ordinal));
+        return isCertificateAlert
+            ? $"it refuses the certificate of this node ({text}): "
+                + "configure the client to trust the certificate authority, and use a host name from the certificate"
             : $"the TLS handshake failed: {text}";
     }
 
@@ -117,12 +122,16 @@ internal sealed class ClientTls
     {
         if (failure is not null)
         {
-            _log.LogError("the certificate files for clients have changed, but cannot be used, so the old ones stay in use: {Reason}", failure.Message);
+            _log.LogError(
+                "the certificate files for clients have changed, but cannot be used, so the old ones stay in use: {Reason}",
+                failure.Message);
             return;
         }
 
         var own = _files.Current.Own.TargetCertificate;
-        _log.LogInformation("the certificate files for clients were read again; the certificate is valid until {End:u}", own.NotAfter.ToUniversalTime());
+        _log.LogInformation(
+            "the certificate files for clients were reloaded; the certificate is valid until {End:u}",
+            own.NotAfter.ToUniversalTime());
         WarnIfExpired(own);
     }
 
@@ -130,7 +139,9 @@ internal sealed class ClientTls
     {
         if (own.NotAfter < _time.GetUtcNow())
         {
-            _log.LogError("the certificate in {Path} has expired at {End:u}, so clients will refuse this node: replace the file", _options.Certificate, own.NotAfter.ToUniversalTime());
+            _log.LogError(
+                "the certificate in {Path} expired at {End:u}, so clients will refuse this node: replace the file",
+                _options.Certificate, own.NotAfter.ToUniversalTime());
         }
     }
 

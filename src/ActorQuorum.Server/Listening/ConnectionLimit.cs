@@ -3,10 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>
-/// Limits the number of client connections, because the process can open only a limited number of files. The log, snapshots and the other
-/// members also need some.
-/// </summary>
+/// <summary>Limits client connections, so that enough file descriptors remain for the log, snapshots and peer connections.</summary>
 internal static class ConnectionLimit
 {
     private const string ProcessLimits = "/proc/self/limits";
@@ -15,7 +12,7 @@ internal static class ConnectionLimit
     // The runtime needs about a hundred files, and each log segment and peer needs one.
     private const int MinReserve = 256;
 
-    /// <summary>Returns the largest number of connections, and logs a warning if it is below the configured one.</summary>
+    /// <summary>Returns the effective limit, and logs a warning if it is below the configured limit.</summary>
     public static int Find(int configured, ILogger log)
     {
         // Only Linux has this file. Windows has no such limit.
@@ -23,12 +20,12 @@ internal static class ConnectionLimit
         var connections = Of(configured, files);
         if (connections < configured)
             log.LogWarning(
-                "This process can open {Files} files, so it accepts {Connections} connections from clients instead of {Configured}. Raise the limit (ulimit -n), or reduce limits.pending-requests",
+                "This process can open {Files} files, so it accepts {Connections} connections from clients instead of {Configured}. "
+                + "Raise the limit (ulimit -n), or reduce limits.pending-requests",
                 files, connections, configured);
         return connections;
     }
 
-    /// <summary>Returns the largest number of connections if the process can open so many files.</summary>
     public static int Of(int configured, int files) => Math.Min(configured, Math.Max(files / 4, files - Math.Max(MinReserve, files / 4)));
 
     /// <summary>Reads the soft limit. Null if there is none.</summary>

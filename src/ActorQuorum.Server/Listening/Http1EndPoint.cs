@@ -2,7 +2,7 @@ using System.Net;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Kestrel's second endpoint: it binds no address, but gets the connections of <see cref="SharedPort"/> that speak HTTP/1.</summary>
+/// <summary>A Kestrel endpoint that binds no address. It receives the HTTP/1 connections from <see cref="SharedPort"/>.</summary>
 internal sealed class Http1EndPoint : EndPoint
 {
     public override string ToString() => "http1-of-the-same-port";

@@ -6,21 +6,19 @@ using Microsoft.AspNetCore.Connections;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>
-/// One port for gRPC and for HTTP/1. Without TLS, clients do not negotiate the protocol, and a Kestrel endpoint supports only one of the two.
-/// So this transport reads the first bytes of each connection, and passes it to the HTTP/2 endpoint (the address) or to the HTTP/1 endpoint
-/// (<see cref="Http1EndPoint"/>). With TLS, it makes the handshake, which negotiates the protocol.
+/// Serves gRPC and HTTP/1 on one port. Without TLS there is no protocol negotiation, so a Kestrel endpoint supports only one of
+/// the two. This transport therefore peeks at the first bytes of each connection, and passes it to the HTTP/2 endpoint or to
+/// <see cref="Http1EndPoint"/>. With TLS, it performs the handshake and uses the negotiated protocol.
 /// </summary>
-/// <param name="sockets">Listens at the address.</param>
-/// <param name="tls">Makes the handshakes; null if all connections are plain.</param>
-/// <param name="refused">Logs clients that use the wrong protocol.</param>
-/// <param name="maxConnections">The maximum number of connections. At this limit, a new one replaces the oldest silent one, or is closed.</param>
-/// <param name="timeout">How long a client can take to send its first line.</param>
-/// <param name="time">Measures the timeout.</param>
+/// <remarks>
+/// At the connection limit, a new connection replaces the oldest one that has not sent its first line. If there is none, the new
+/// connection is closed.
+/// </remarks>
 internal sealed class SharedPort(
     IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnections refused, int maxConnections, TimeSpan timeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
-    // Each of two addresses takes a place before it accepts a connection. One more connection can replace a silent one.
+    // The client and admin listeners each hold a slot while they wait. The third slot lets a new connection replace a silent one.
     private const int SparePlaces = 3;
 
     private static readonly TimeSpan s_memoryPause = TimeSpan.FromMilliseconds(100);
@@ -34,7 +32,7 @@ internal sealed class SharedPort(
 
     public int Connections => Volatile.Read(ref _connections);
 
-    /// <summary>The address that was bound last, or could not be bound.</summary>
+    /// <summary>The address of the most recent bind attempt, for error messages.</summary>
     public EndPoint? Binding { get; private set; }
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
@@ -75,7 +73,7 @@ internal sealed class SharedPort(
         }
         catch (OperationCanceledException)
         {
-            // The server stops while all places are taken.
+            // The server stopped while waiting for a free slot.
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
@@ -88,8 +86,8 @@ internal sealed class SharedPort(
     }
 
     /// <summary>
-    /// Accepts the next connection when there is a place for it. Otherwise, a flood of connections could take all files of the process, because
-    /// closing them takes longer than accepting them.
+    /// Waits for a free slot before accepting a connection. Otherwise a flood of connections could exhaust the file descriptors,
+    /// because closing a connection takes longer than accepting one.
     /// </summary>
     private async ValueTask<ConnectionContext?> AcceptAsync(IConnectionListener listener)
     {
@@ -102,7 +100,7 @@ internal sealed class SharedPort(
             }
             catch (OutOfMemoryException)
             {
-                // The heap can be full for a moment.
+                // The shortage may be temporary, so try again.
                 _places.Release();
                 await Task.Delay(s_memoryPause, time, _stopping.Token);
             }
@@ -128,7 +126,7 @@ internal sealed class SharedPort(
         }
     }
 
-    /// <summary>Closes a connection. Its place is free when the socket is closed, which is later than the client's end.</summary>
+    /// <summary>The slot is released only after the socket is closed, which can be later than the client's disconnect.</summary>
     private async Task RefuseAsync(ConnectionContext connection)
     {
         try
@@ -177,11 +175,13 @@ internal sealed class SharedPort(
 
             if (protocol == ClientProtocol.Tls ? tls is not null : tls is null or { AllowsPlain: true })
             {
-                return protocol == ClientProtocol.Tls ? await SecureAsync(connection, tls!, either.Token) : (connection, protocol == ClientProtocol.Http2);
+                return protocol == ClientProtocol.Tls
+                    ? await SecureAsync(connection, tls!, either.Token)
+                    : (connection, protocol == ClientProtocol.Http2);
             }
 
             refused.Add(connection, "protocol", tls is null
-                ? "it uses TLS, but this port is plain: use http://, or set server.tls.certificate"
+                ? "it uses TLS, but this port does not: use http://, or set server.tls.certificate"
                 : "it does not use TLS, but this port requires it: use https://");
             await connection.Transport.Output.WriteAsync(
                 protocol switch

@@ -11,14 +11,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>A connection after its TLS handshake. Kestrel reads and writes plain bytes, and finds the features that it needs for HTTPS.</summary>
+/// <summary>A connection after its TLS handshake. It gives Kestrel the decrypted data and the features that HTTPS requires.</summary>
 internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {
     private readonly ConnectionContext _inner;
     private readonly SslStream _stream;
 
-    /// <param name="inner">The connection with the encrypted bytes.</param>
-    /// <param name="stream">TLS above it.</param>
     public TlsConnection(ConnectionContext inner, SslStream stream)
     {
         _inner = inner;
@@ -26,7 +24,7 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
         ClientCertificate = stream.RemoteCertificate as X509Certificate2;
         var memory = inner.Features.Get<IMemoryPoolFeature>()?.MemoryPool ?? MemoryPool<byte>.Shared;
 
-        // Reads of zero bytes: an idle connection holds no buffer.
+        // With zero-byte reads, an idle connection holds no buffer.
         Input = PipeReader.Create(stream, new StreamPipeReaderOptions(memory, leaveOpen: true, useZeroByteReads: true));
         Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(memory, leaveOpen: true));
         inner.Transport = this;
@@ -83,7 +81,7 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
         set => _inner.RemoteEndPoint = value;
     }
 
-    /// <summary>Returns the certificate of the handshake. It is never requested later.</summary>
+    /// <summary>Returns the certificate from the handshake, without renegotiating.</summary>
     public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken) => Task.FromResult(ClientCertificate);
 
     public override void Abort(ConnectionAbortedException abortReason) => _inner.Abort(abortReason);
@@ -92,7 +90,7 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
 
     public override async ValueTask DisposeAsync()
     {
-        // Both are disposed, whatever fails.
+        // Dispose both even if an exception is thrown.
         await using var inner = _inner;
         await using var stream = _stream;
         try

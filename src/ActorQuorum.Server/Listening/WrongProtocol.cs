@@ -3,9 +3,7 @@ using System.Text;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>
-/// Answers for clients that use TLS at a plain port, or plain text at a TLS port. Thanks to these answers, clients report a clear error.
-/// </summary>
+/// <summary>Responses that give a clear error to clients that use TLS on a plaintext port, or plaintext on a TLS port.</summary>
 internal static class WrongProtocol
 {
     private const int FrameHeaderBytes = 9;
@@ -13,13 +11,12 @@ internal static class WrongProtocol
     private const byte GoAway = 7;
     private const int InadequateSecurity = 12;
 
-    /// <summary>The answer for a TLS client at a plain port. TLS clients recognize an answer in HTTP/1.</summary>
+    /// <summary>For a TLS client on a plaintext port. TLS clients recognize an HTTP/1 response and report it.</summary>
     public static ReadOnlyMemory<byte> NoTls { get; } = Http1("This port does not support TLS: use http://.\n");
 
-    /// <summary>The answer for an HTTP/1 client at a TLS port.</summary>
     public static ReadOnlyMemory<byte> Http1NeedsTls { get; } = Http1("This port requires TLS: use https://.\n");
 
-    /// <summary>The answer for an HTTP/2 client at a TLS port: empty settings, and the reason (RFC 9113 §6.8).</summary>
+    /// <summary>An empty SETTINGS frame, followed by a GOAWAY frame with the reason (RFC 9113 §6.8).</summary>
     public static ReadOnlyMemory<byte> Http2NeedsTls { get; } = Http2("this port requires TLS: use https://"u8);
 
     private static byte[] Http1(string text) => Encoding.ASCII.GetBytes(

@@ -6,10 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Locks;
 
-/// <summary>A call of a client that wants a lock, or to lead an election.</summary>
+/// <summary>One call to the Lock or Election service, made with the permissions of the calling user.</summary>
 internal sealed class CandidateCall(QuorumStore store)
 {
-    // As in etcd, nobody renews this lease.
+    // Used if the request has no lease. As in etcd, this lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
     private readonly CandidateQueue _queue = new(store);
@@ -19,15 +19,15 @@ internal sealed class CandidateCall(QuorumStore store)
     public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken) =>
         lease != 0 ? lease : await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken);
 
-    /// <summary>Adds the client to the candidates. It can be one of them only once with the same lease.</summary>
+    /// <summary>Adds the client to the queue of candidates. Joining again with the same lease reuses the existing key.</summary>
     public Task<JoinedCandidate> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
         _queue.JoinAsync(name, Candidate.KeyOf(name, lease), lease, value, cancellationToken);
 
-    /// <summary>Waits until the client is the first candidate. If that fails, the client leaves.</summary>
-    /// <param name="joined">The client as a candidate.</param>
-    /// <param name="expired">The error if the client's lease ends first.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    /// <returns>The store's revision at that time.</returns>
+    /// <summary>
+    /// Waits until the client is first in the queue, and removes it on failure. Throws <paramref name="expired"/> if the lease
+    /// expires first.
+    /// </summary>
+    /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)
     {
         try
@@ -41,7 +41,7 @@ internal sealed class CandidateCall(QuorumStore store)
         }
     }
 
-    /// <summary>Deletes the key although the client may be gone. If this fails, the key is deleted when the lease ends.</summary>
+    /// <summary>Deletes the key even if the call was cancelled. If this fails, the key is deleted when the lease expires.</summary>
     private async Task LeaveAsync(Candidate candidate)
     {
         using var timeout = new CancellationTokenSource(s_leaveTimeout);

@@ -9,8 +9,6 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Election service.</summary>
-/// <param name="node">The node.</param>
-/// <param name="callOf">Gives a call the permissions of its user.</param>
 internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, CandidateCall> callOf) : Election.ElectionBase
 {
     private static readonly Status s_notLeader = new(StatusCode.Unknown, "election: not leader");
@@ -22,7 +20,10 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
         var (call, stop) = (callOf(context), context.CancellationToken);
         var lease = await call.GetLeaseAsync(request.Lease, stop);
         var joined = await call.JoinAsync(request.Name, lease, request.Value, stop);
-        var leader = new LeaderKey { Name = request.Name, Key = joined.Candidate.Key, Rev = joined.Candidate.CreateRevision, Lease = lease };
+        var leader = new LeaderKey
+        {
+            Name = request.Name, Key = joined.Candidate.Key, Rev = joined.Candidate.CreateRevision, Lease = lease,
+        };
         if (joined.Value != request.Value) await ChangeAsync(call.Store, leader, lease, request.Value, stop);
         await call.WaitAsync(joined, s_notLeader, stop);
         return new() { Header = node.HeaderAt(joined.Revision), Leader = leader };
@@ -64,8 +65,12 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
         return new() { Header = node.HeaderAt(revision) };
     }
 
-    /// <summary>Sends the current leader and its later values. Ends when the leader changes, or when the first candidate joins.</summary>
-    private async Task ObserveOneAsync(QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, CancellationToken stop)
+    /// <summary>
+    /// Streams the current leader and its value updates. Returns when the leader's key is deleted or, if there is no leader, when a
+    /// candidate joins.
+    /// </summary>
+    private async Task ObserveOneAsync(
+        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, CancellationToken stop)
     {
         var (first, revision) = await store.RangeAsync(Candidate.First(name), stop);
         if (first.Kvs.Count == 0)

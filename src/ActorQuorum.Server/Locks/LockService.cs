@@ -8,8 +8,6 @@ using Wire = ActorQuorum.Server.Etcd.Wire.V3Lock;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Lock service.</summary>
-/// <param name="node">The node.</param>
-/// <param name="callOf">Gives a call the permissions of its user.</param>
 internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, CandidateCall> callOf) : Wire.Lock.LockBase
 {
     private static readonly Status s_expired = new(StatusCode.Unknown, "mutex: session is expired");

@@ -8,7 +8,6 @@ internal sealed class NodeMetrics : IDisposable
 {
     private readonly OtlpExport? _export;
 
-    /// <summary>Starts to collect and export metrics.</summary>
     public NodeMetrics(IQuorumNode node, MetricsOptions options, MemoryBudget budget)
     {
         var name = node.Status.Self.Name;

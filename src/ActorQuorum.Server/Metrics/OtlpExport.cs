@@ -7,15 +7,14 @@ using OpenTelemetry.Resources;
 
 namespace ActorQuorum.Server.Metrics;
 
-/// <summary>Sends one node's metrics to a collector by OTLP.</summary>
+/// <summary>Periodically exports one node's metrics to a collector over OTLP.</summary>
 internal sealed class OtlpExport : IDisposable
 {
-    // A collector that is down must not delay the stop.
+    // An unreachable collector must not delay shutdown.
     private const int FlushMilliseconds = 200;
 
     private readonly MeterProvider _provider;
 
-    /// <summary>Starts to send the metrics regularly.</summary>
     public OtlpExport(object scope, string node, OtlpOptions options)
     {
         _provider = Sdk.CreateMeterProviderBuilder()

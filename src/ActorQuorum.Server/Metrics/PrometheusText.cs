@@ -57,7 +57,7 @@ internal static class PrometheusText
         }
     }
 
-    /// <summary>Writes a histogram. In Prometheus, each bucket also counts the values of all lower buckets.</summary>
+    /// <summary>Prometheus buckets are cumulative.</summary>
     private static void WriteHistogram(string name, IReadOnlyList<double> bounds, MetricSeriesSnapshot series, StringBuilder text)
     {
         long below = 0;
@@ -115,5 +115,7 @@ internal static class PrometheusText
     };
 
     private static string Number(double value) =>
-        double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value) ? "-Inf" : value.ToString("R", CultureInfo.InvariantCulture);
+        double.IsPositiveInfinity(value) ? "+Inf"
+        : double.IsNegativeInfinity(value) ? "-Inf"
+        : value.ToString("R", CultureInfo.InvariantCulture);
 }

@@ -26,17 +26,22 @@ internal sealed class ServerInstruments : IDisposable
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
         _meter = NodeInstruments.MeterOf(MeterName, scope, node);
-        _requests = _meter.CreateCounter<long>("actorquorum.server.requests", "{request}", "Calls of clients, by API, method and outcome.");
+        _requests = _meter.CreateCounter<long>("actorquorum.server.requests", "{request}", "Client calls, by API, method and outcome.");
         _durations = _meter.CreateHistogram(
             "actorquorum.server.request.duration", "s", "From when a call's headers were read until its answer was ready.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
-        _meter.CreateObservableGauge("actorquorum.server.request.memory", () => budget.TakenBytes, "By", "Memory for clients: requests, and answers that they have not read.");
+        _meter.CreateObservableGauge(
+            "actorquorum.server.request.memory", () => budget.TakenBytes, "By",
+            "Memory used by client requests and unread responses.");
     }
 
     public void ShowConnections(Func<long> connections) =>
-        _meter.CreateObservableGauge("actorquorum.server.connections", connections, "{connection}", "Connections of clients.");
+        _meter.CreateObservableGauge("actorquorum.server.connections", connections, "{connection}", "Open client connections.");
 
-    /// <summary>Counts a call. Unknown methods are counted together, because clients choose their names. The duration of streams is not recorded.</summary>
+    /// <summary>
+    /// Unknown methods share one label, because clients could otherwise create unlimited series. The duration of streams is not
+    /// recorded.
+    /// </summary>
     public void Answered(string api, string? method, StatusCode code, long began, bool isStream = false)
     {
         var tag = new KeyValuePair<string, object?>("method", method ?? UnknownMethod);

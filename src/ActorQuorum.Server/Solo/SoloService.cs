@@ -5,8 +5,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Solo;
 
-/// <summary>ActorQuorum's own service. It lets the node leave its cluster or delete its data.</summary>
-/// <param name="node">The node.</param>
+/// <summary>Lets the node leave its cluster or delete its data. This service is not part of etcd's API.</summary>
 internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
 {
     public override Task<SoloResponse> MakeSolo(SoloRequest request, ServerCallContext context) =>
@@ -30,7 +29,8 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
         {
             throw Failure(
                 StatusCode.FailedPrecondition,
-                $"the request is for member {request.MemberId:x} of cluster {request.ClusterId:x16}, but this node is {self.Name} (member {self.Id}) of cluster {clusterId:x16}; nothing was changed");
+                $"the request is for member {request.MemberId:x} of cluster {request.ClusterId:x16}, "
+                + $"but this node is {self.Name} (member {self.Id}) of cluster {clusterId:x16}; nothing was changed");
         }
 
         try

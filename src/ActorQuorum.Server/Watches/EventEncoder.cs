@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Encodes events. Watches of the same key share the encoding of the latest events.</summary>
+/// <summary>Encodes events and caches the recent ones, so that watches on the same key share the encoded bytes.</summary>
 internal sealed class EventEncoder
 {
     private const int Places = 256;

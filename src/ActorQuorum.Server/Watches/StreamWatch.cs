@@ -2,8 +2,7 @@ using ActorQuorum.KeyValues.Watches;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>A watch of a stream. Only the sending task of the stream uses it.</summary>
-/// <param name="id">The id of the watch in the stream.</param>
+/// <summary>One watch within a stream. Only the stream's sender task accesses it.</summary>
 internal sealed class StreamWatch(long id)
 {
     public long Id { get; } = id;
@@ -23,7 +22,7 @@ internal sealed class StreamWatch(long id)
     /// <summary>Whether large responses are split.</summary>
     public bool WantsFragments { get; init; }
 
-    /// <summary>Whether it had no events since the last period.</summary>
+    /// <summary>Whether the watch has had no events in the current progress period.</summary>
     public bool IsQuiet { get; set; } = true;
 
     public bool IsOver { get; set; }

@@ -6,7 +6,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>etcd's WatchResponse. The events are encoded already.</summary>
+/// <summary>etcd's WatchResponse, with pre-encoded events.</summary>
 internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
 {
     /// <summary>The id that means no watch, or all watches of the stream.</summary>
@@ -46,7 +46,6 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
         + (IsCreated ? 2 : 0) + (IsCanceled ? 2 : 0) + (IsFragment ? 2 : 0)
         + (CancelReason.Length == 0 ? 0 : (int)WireWriter.LengthFieldSize(Encoding.UTF8.GetByteCount(CancelReason)));
 
-    /// <summary>Writes the message to gRPC.</summary>
     public static void Write(WatchAnswer answer, SerializationContext context)
     {
         context.SetPayloadLength(answer.SizeBytes);

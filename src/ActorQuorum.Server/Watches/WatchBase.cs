@@ -5,10 +5,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>The base of etcd's Watch service. The generated base would encode each event once for each watch.</summary>
+/// <summary>A base class for etcd's Watch service. The generated base class would encode an event again for every watch.</summary>
 internal abstract class WatchBase
 {
-    // A request has one field. Newer clients may add some.
+    // A request has only one field today. The limit leaves room for newer clients.
     private const int MaxFields = 8;
 
     private static readonly Marshaller<WatchRequest> s_requests = new(
@@ -20,12 +20,12 @@ internal abstract class WatchBase
         new Method<WatchRequest, WatchAnswer>(MethodType.DuplexStreaming, "etcdserverpb.Watch", nameof(Watch), s_requests, s_answers),
         service.Watch);
 
-    /// <summary>Reads a request.</summary>
-    /// <exception cref="RpcException">It has too many fields.</exception>
-    /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">It is not a request.</exception>
+    /// <exception cref="RpcException">The request has too many fields.</exception>
+    /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The request is malformed.</exception>
     public static WatchRequest Parse(byte[] request) => WireReader.HasMoreFields(request, MaxFields)
         ? throw new Status(StatusCode.InvalidArgument, $"actorquorum: a watch request has more than {MaxFields} fields").ToException()
         : WatchRequest.Parser.ParseFrom(request);
 
-    public abstract Task Watch(IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context);
+    public abstract Task Watch(
+        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context);
 }

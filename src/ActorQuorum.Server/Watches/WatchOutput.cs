@@ -7,7 +7,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Sends the answers of a watch stream, and counts the large ones until the client has read them.</summary>
+/// <summary>Sends the responses of a watch stream. Large ones are charged to the memory budget until the client has read them.</summary>
 internal sealed class WatchOutput : IDisposable
 {
     private const int MaxUnflushedBytes = 32 << 10;
@@ -22,29 +22,28 @@ internal sealed class WatchOutput : IDisposable
     private int _unflushed;
     private long _takenBytes;
 
-    /// <summary>Creates the output.</summary>
-    /// <param name="answers">Writes answers into <paramref name="body"/>, and does not flush them.</param>
-    /// <param name="body">The body of the HTTP response.</param>
-    /// <param name="memory">The memory of all clients.</param>
-    /// <param name="time">Measures how long the client takes.</param>
-    /// <param name="ending">Ends the stream.</param>
-    public WatchOutput(IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time, CancellationToken ending)
+    /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
+    public WatchOutput(
+        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time, CancellationToken ending)
     {
         answers.WriteOptions = new(WriteFlags.BufferHint);
         (_answers, _body, _memory, _time, _ending) = (answers, body, memory, time, ending);
     }
 
-    /// <summary>Whether <see cref="WriteAsync"/> must write whole answers, because they are converted to JSON. That also waits for slow clients.</summary>
+    /// <summary>
+    /// JSON responses cannot be written in chunks, because they are converted as a whole. The JSON writer handles slow clients
+    /// itself.
+    /// </summary>
     public bool IsJson { get; init; }
 
-    /// <summary>Takes memory for an answer, and writes it.</summary>
+    /// <summary>Reserves memory for a response, and writes it.</summary>
     public async ValueTask SendAsync(WatchAnswer answer)
     {
         await TakeMemoryAsync(answer.SizeBytes);
         await WriteAsync(answer);
     }
 
-    /// <summary>Writes an answer whose memory was taken. Small answers are flushed together.</summary>
+    /// <summary>Writes a response whose memory is already reserved. Small responses are flushed together.</summary>
     public async ValueTask WriteAsync(WatchAnswer answer)
     {
         var sizeBytes = answer.SizeBytes;
@@ -59,7 +58,7 @@ internal sealed class WatchOutput : IDisposable
         if (_unflushed > MaxUnflushedBytes) await FlushAsync();
     }
 
-    /// <summary>Writes a long answer. The client gets some time for each piece.</summary>
+    /// <summary>The slow-client timeout applies to each flush, not to the whole response.</summary>
     private async ValueTask WriteInPiecesAsync(WatchAnswer answer)
     {
         await _answers.WriteAsync(answer with { IsHeadOnly = true });
@@ -101,32 +100,30 @@ internal sealed class WatchOutput : IDisposable
         }
         catch (TimeoutException)
         {
-            throw new StalledClientException($"it read less than {MaxUnflushedBytes >> 10} KiB of events in {SlowClients.Timeout.TotalSeconds} s");
+            throw new StalledClientException(
+                $"it read less than {MaxUnflushedBytes >> 10} KiB of events in {SlowClients.Timeout.TotalSeconds} s");
         }
     }
 
-    /// <summary>Takes memory for an answer. Returns false if there is not enough.</summary>
     public bool TryTakeMemory(long sizeBytes)
     {
         if (_unflushed + sizeBytes <= MemoryBudget.SmallBytes) return true;
 
-        // Events cannot be refused, so even the largest answer must fit.
+        // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
         sizeBytes = Math.Min(sizeBytes, _memory.LimitBytes / 2);
         if (!_memory.TryTake(sizeBytes)) return false;
         _takenBytes += sizeBytes;
         return true;
     }
 
-    /// <summary>Waits until there is memory for an answer, and takes it.</summary>
     public async ValueTask TakeMemoryAsync(long sizeBytes)
     {
         while (!TryTakeMemory(sizeBytes)) await WaitForMemoryAsync();
     }
 
-    /// <summary>Waits until there may be memory again.</summary>
     public async ValueTask WaitForMemoryAsync()
     {
-        // Other streams may wait for the memory of the answers that this one has not sent.
+        // Flush first, because other streams may be waiting for the memory that this stream holds.
         if (_takenBytes > 0 || _unflushed > 0) await FlushAsync();
         else await Task.Delay(s_memoryPause, _time, _ending);
     }

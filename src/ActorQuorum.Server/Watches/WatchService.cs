@@ -8,21 +8,22 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>etcd's Watch service.</summary>
-/// <param name="node">The node.</param>
-/// <param name="access">Finds the user of a call.</param>
-/// <param name="options">Limits and periods.</param>
-/// <param name="time">Measures the periods.</param>
 internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchServiceOptions options, TimeProvider time) : WatchBase
 {
     private readonly EventEncoder _events = new();
 
-    public override async Task Watch(IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context)
+    public override async Task Watch(
+        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context)
     {
-        if (node is not IWatchedNode watched) throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
+        if (node is not IWatchedNode watched)
+            throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var http = context.GetHttpContext();
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => WhyDenied(context, keys), time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using var output = new WatchOutput(answers, http.Response.BodyWriter, options.EventMemory, time, ending.Token) { IsJson = context is GatewayCallContext };
+        using var output = new WatchOutput(answers, http.Response.BodyWriter, options.EventMemory, time, ending.Token)
+        {
+            IsJson = context is GatewayCallContext,
+        };
         var receiving = ReceiveAsync(requests, stream, ending.Token);
         try
         {
@@ -30,7 +31,7 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         }
         finally
         {
-            // The reader of requests must not be used after the call.
+            // The request reader must not be used after this method returns.
             await ending.CancelAsync();
             await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -50,11 +51,12 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         }
     }
 
-    private static async Task ReceiveAsync(IAsyncStreamReader<WatchRequest> requests, WatchStream stream, CancellationToken cancellationToken)
+    private static async Task ReceiveAsync(
+        IAsyncStreamReader<WatchRequest> requests, WatchStream stream, CancellationToken cancellationToken)
     {
         try
         {
-            // The watches go on when the client sends no more requests.
+            // The watches continue after the client closes its request stream.
             while (await requests.MoveNext(cancellationToken)) await stream.TakeAsync(requests.Current, cancellationToken);
         }
         catch (Exception error) when (error is not OperationCanceledException)

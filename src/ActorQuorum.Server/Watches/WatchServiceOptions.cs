@@ -7,7 +7,7 @@ internal sealed record WatchServiceOptions
     /// <summary>How often a watch without events gets a progress notification, as in etcd.</summary>
     public TimeSpan ProgressPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The size above which the events of a watch with fragments are split.</summary>
+    /// <summary>The size above which a response is split, if the watch requested fragments.</summary>
     public int FragmentBytes { get; init; } = 2 << 20;
 
     public int MaxWatches { get; init; } = 100_000;

@@ -9,15 +9,15 @@ using ActorQuorum.Server.Etcd;
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>
-/// The watches of one stream. One task takes requests, and another sends answers. The sender reads the changes only when the client takes them,
-/// so a slow client costs no memory.
+/// The watches of one stream. One task receives requests, and another sends responses. The sender reads changes from the store only
+/// as fast as the client consumes them, so nothing piles up for a slow client.
 /// </summary>
 internal sealed class WatchStream : IDisposable
 {
     private const int WaitingRequests = 16;
     private const int MaxChanges = 1000;
 
-    // A batch is written before the sender waits for the client.
+    // Limits the size of a batch, because the whole batch is buffered before the sender waits for the client.
     private const int MaxBytes = 64 << 10;
 
     // The measured memory of a watch, without its key.
@@ -34,7 +34,9 @@ internal sealed class WatchStream : IDisposable
     private readonly List<KeyVersion> _changes = [];
     private readonly List<ITimer> _timers = [];
 
-    /// <summary>The next actions of the sender. The number of requests is limited, and each watch occurs at most once.</summary>
+    /// <summary>
+    /// The sender's work queue. It is bounded in effect, because requests are limited and each watch is queued at most once.
+    /// </summary>
     private readonly Channel<Func<ValueTask>> _work = Channel.CreateUnbounded<Func<ValueTask>>(new() { SingleReader = true });
     private readonly SemaphoreSlim _room = new(WaitingRequests);
     private WatchOutput _output = null!;
@@ -42,10 +44,11 @@ internal sealed class WatchStream : IDisposable
     private bool _notifiesProgress;
 
     public WatchStream(
-        IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> whyDenied, TimeProvider time) =>
+        IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> whyDenied,
+        TimeProvider time) =>
         (_node, _hub, _options, _events, _whyDenied, _time) = (node, hub, options, events, whyDenied, time);
 
-    /// <summary>Takes a request. Waits while the client does not read the answers to earlier ones.</summary>
+    /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
     public async Task TakeAsync(WatchRequest request, CancellationToken cancellationToken)
     {
         await _room.WaitAsync(cancellationToken);
@@ -59,8 +62,6 @@ internal sealed class WatchStream : IDisposable
     public void Fail(Exception error) => _work.Writer.TryComplete(error);
 
     /// <summary>Sends answers and events until the stream ends.</summary>
-    /// <param name="output">The client's side of the stream.</param>
-    /// <param name="cancellationToken">Ends the stream.</param>
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
         _output = output;
@@ -94,13 +95,19 @@ internal sealed class WatchStream : IDisposable
         if (reason is null && !_options.WatchMemory.TryTake(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
         {
-            await _output.SendAsync(new(Header(_hub.Source.History.Revision), WatchAnswer.NoWatch) { IsCreated = true, IsCanceled = true, CancelReason = reason });
+            await _output.SendAsync(new(Header(_hub.Source.History.Revision), WatchAnswer.NoWatch)
+            {
+                IsCreated = true, IsCanceled = true, CancelReason = reason,
+            });
             return;
         }
 
         var watch = new StreamWatch(request.WatchId == 0 ? FreeId() : request.WatchId)
         {
-            SizeBytes = sizeBytes, WantsPrevious = request.PrevKv, WantsProgress = request.ProgressNotify, WantsFragments = request.Fragment,
+            SizeBytes = sizeBytes,
+            WantsPrevious = request.PrevKv,
+            WantsProgress = request.ProgressNotify,
+            WantsFragments = request.Fragment,
         };
         var options = new WatchOptions(keys)
         {
@@ -112,7 +119,7 @@ internal sealed class WatchStream : IDisposable
         _watches.Add(watch.Id, watch);
         if (watch.WantsProgress) NotifyProgress();
 
-        // A client that reconnects before the first event continues from this revision, so it must not be later than the watch.
+        // A client that reconnects before the first event resumes from this revision, so it must not be past the start of the watch.
         var revision = request.StartRevision == 0 ? watch.Changes.Next - 1 : _hub.Source.History.Revision;
         await _output.SendAsync(new(Header(revision), watch.Id) { IsCreated = true });
         _work.Writer.TryWrite(watch.Read);
@@ -124,7 +131,9 @@ internal sealed class WatchStream : IDisposable
         if (_whyDenied(keys) is { } reason) return reason;
         if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
         if (!keys.IsSingle && !keys.IsOpen && keys.IsBeyond(keys.Start.Span)) return "mvcc: watcher range is empty";
-        return request.WatchId != 0 && _watches.ContainsKey(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream" : null;
+        return request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
+            ? "mvcc: duplicate watch ID provided on the WatchStream"
+            : null;
     }
 
     private long FreeId()
@@ -187,12 +196,12 @@ internal sealed class WatchStream : IDisposable
         if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
     }
 
-    /// <summary>Lets the store free the versions that were read.</summary>
+    /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>
     private void ForgetChanges()
     {
         _changes.Clear();
 
-        // A large delete has all its changes in one revision.
+        // The list can grow far beyond MaxChanges, because a revision is never split, even for a large delete.
         if (_changes.Capacity > 2 * MaxChanges) _changes.Capacity = 0;
     }
 
@@ -218,7 +227,8 @@ internal sealed class WatchStream : IDisposable
 
     private static long SizeOf(StreamWatch watch, KeyVersion change) => EventAnswer.SizeOf(change, PreviousOf(watch, change));
 
-    private static KeyVersion? PreviousOf(StreamWatch watch, KeyVersion change) => watch.WantsPrevious ? watch.Changes.PreviousOf(change) : null;
+    private static KeyVersion? PreviousOf(StreamWatch watch, KeyVersion change) =>
+        watch.WantsPrevious ? watch.Changes.PreviousOf(change) : null;
 
     /// <summary>Starts progress notifications when the first watch wants them.</summary>
     private void NotifyProgress()
@@ -237,7 +247,7 @@ internal sealed class WatchStream : IDisposable
         }
     }
 
-    /// <summary>Answers a request for progress: one answer for all watches.</summary>
+    /// <summary>Answers a progress request with a single response for all watches.</summary>
     private async ValueTask SendProgressOfAllAsync()
     {
         var least = long.MaxValue;
@@ -257,7 +267,7 @@ internal sealed class WatchStream : IDisposable
         return watch.Changes.Next - 1 <= revision ? revision : null;
     }
 
-    /// <summary>Lets the sending task repeat an action. The next period starts when the action has finished.</summary>
+    /// <summary>Runs an action periodically on the sender task. The next period starts when the action completes.</summary>
     private void Every(TimeSpan period, Func<ValueTask> action)
     {
         ITimer? timer = null;

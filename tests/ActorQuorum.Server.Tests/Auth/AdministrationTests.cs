@@ -15,7 +15,7 @@ using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Tests.Auth;
 
-/// <summary>A stranger with access to the client port cannot destroy the cluster.</summary>
+/// <summary>Access to the client port must not be enough to destroy the cluster.</summary>
 public sealed class AdministrationTests
 {
     private const string Here = "10.0.0.1";
@@ -39,15 +39,18 @@ public sealed class AdministrationTests
     [InlineData("/a.later.Service/Method")]
     public void Without_users_administrative_calls_only_work_on_the_same_machine(string method)
     {
-        object? request = method.EndsWith("/Alarm", StringComparison.Ordinal) ? new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate } : null;
+        object? request = method.EndsWith("/Alarm", StringComparison.Ordinal)
+            ? new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate }
+            : null;
         var refused = Should.Throw<RpcException>(() => _access.Check(request, Call(method, Elsewhere)));
         refused.StatusCode.ShouldBe(StatusCode.PermissionDenied);
         refused.Status.Detail.ShouldContain("Run the command there, with only this node in --endpoints, or enable authentication");
-        foreach (var address in (string[])["127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1", Here]) _access.Check(request, Call(method, address));
+        foreach (var address in (string[])["127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1", Here])
+            _access.Check(request, Call(method, address));
     }
 
     [Fact]
-    public void Without_users_a_proxy_on_the_nodes_machine_cannot_send_administrative_calls_of_others()
+    public void Without_users_administrative_calls_forwarded_by_a_local_proxy_are_refused()
     {
         var call = Call("/actorquorum.v1.Solo/Reset", "127.0.0.1");
         call.GetHttpContext().Request.Headers["X-Forwarded-For"] = Elsewhere;
@@ -59,7 +62,8 @@ public sealed class AdministrationTests
     {
         (string Method, object? Request)[] calls =
         [
-            ("/etcdserverpb.KV/Put", null), ("/etcdserverpb.Watch/Watch", null), ("/etcdserverpb.Lease/LeaseGrant", null), ("/v3lockpb.Lock/Lock", null),
+            ("/etcdserverpb.KV/Put", null), ("/etcdserverpb.Watch/Watch", null), ("/etcdserverpb.Lease/LeaseGrant", null),
+            ("/v3lockpb.Lock/Lock", null),
             ("/etcdserverpb.Cluster/MemberList", new MemberListRequest()), ("/etcdserverpb.Maintenance/Status", new StatusRequest()),
             ("/etcdserverpb.Auth/Authenticate", new AuthenticateRequest()), ("/etcdserverpb.Auth/AuthStatus", new AuthStatusRequest()),
             ("/etcdserverpb.Maintenance/Alarm", new AlarmRequest()), ("/etcdserverpb.Maintenance/HashKV", new HashKVRequest()),
@@ -72,7 +76,8 @@ public sealed class AdministrationTests
     public async Task Without_users_members_can_only_be_changed_on_a_members_machine()
     {
         var service = new ClusterService(_node, _access);
-        (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, Call("", Elsewhere)))).StatusCode.ShouldBe(StatusCode.PermissionDenied);
+        (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, Call("", Elsewhere))))
+            .StatusCode.ShouldBe(StatusCode.PermissionDenied);
         (await service.MemberList(new(), Call("", Elsewhere))).Members.Count.ShouldBe(2);
         (await service.MemberRemove(new() { ID = 0xB2 }, Call("", Here))).Members.Count.ShouldBe(1);
     }
@@ -103,7 +108,8 @@ public sealed class AdministrationTests
         (await admin.CallAsync(ServerRig.MemberList, new MemberListRequest())).Code.ShouldBe(0);
         (await adminPages.GetAsync("/metrics")).Status.ShouldBe(200);
         var put = await admin.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") });
-        (put.Code, put.Message).ShouldBe((7, "actorquorum: this address serves only administrative calls and metrics. Use the client address"));
+        (put.Code, put.Message)
+            .ShouldBe((7, "actorquorum: this address serves only administrative calls and metrics. Use the client address"));
         (await adminPages.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(403);
 
         (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
@@ -114,16 +120,20 @@ public sealed class AdministrationTests
     }
 
     [Fact]
-    public async Task A_busy_admin_address_is_named()
+    public async Task The_error_for_an_admin_address_in_use_contains_the_address()
     {
         await using var rig = await ServerRig.OpenAsync();
-        var error = await Should.ThrowAsync<IOException>(() => ServerRig.OpenAsync(server: new ServerOptions { AdminAddress = rig.Server.Address }));
+        var error = await Should.ThrowAsync<IOException>(
+            () => ServerRig.OpenAsync(server: new ServerOptions { AdminAddress = rig.Server.Address }));
         error.Message.ShouldStartWith($"The admin address {rig.Server.Address} is in use: ");
     }
 
     private static GatewayCallContext Call(string method, string from, string? token = null)
     {
-        var http = new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(from), LocalIpAddress = IPAddress.Parse(Here) } };
+        var http = new DefaultHttpContext
+        {
+            Connection = { RemoteIpAddress = IPAddress.Parse(from), LocalIpAddress = IPAddress.Parse(Here) },
+        };
         if (token is not null) http.Request.Headers.Authorization = token;
         return new(http, method, DateTime.MaxValue, CancellationToken.None);
     }

@@ -89,7 +89,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_names_the_user_unless_there_is_a_token()
+    public async Task A_certificate_identifies_the_user_unless_there_is_a_token()
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var anonymous = Context("/");
@@ -106,14 +106,15 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Issue", "15")]
-    public async Task Calls_of_deleted_users_are_logged_once_for_each_user()
+    public async Task Calls_from_deleted_users_are_logged_once_per_user()
     {
         await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n" });
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var (alice, bob) = (TokenOf("alice"), TokenOf("bob\n"));
         await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
         await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "bob\n" });
-        void Call(string token) => Should.Throw<RpcException>(() => _access.CallerOf(Context("/", "authorization", token))).StatusCode.ShouldBe(StatusCode.Unauthenticated);
+        void Call(string token) => Should.Throw<RpcException>(() => _access.CallerOf(Context("/", "authorization", token)))
+            .StatusCode.ShouldBe(StatusCode.Unauthenticated);
         for (var i = 0; i < 100; i++) Call(alice);
         Call(bob);
         Call("x");
@@ -143,14 +144,14 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData("a!b")]
     [InlineData("grpc-metadata-a!b")]
-    public async Task A_header_that_gRPC_does_not_know_is_ignored(string name)
+    public async Task A_header_name_that_is_invalid_in_gRPC_is_ignored(string name)
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         _access.CallerOf(Context("/", name, "1")).ShouldBe(default);
     }
 
     [Fact]
-    public async Task Without_a_leader_users_still_log_in()
+    public async Task Users_can_log_in_without_a_leader()
     {
         var hash = Google.Protobuf.ByteString.CopyFrom(PasswordHash.Create("apple"));
         await ChangeAsync(new() { Kind = Kind.SetPassword, User = "alice", Secret = hash });
@@ -167,12 +168,13 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Only_root_changes_the_members()
+    public async Task Only_root_can_change_the_membership()
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var service = new ClusterService(_node, _access);
         foreach (var (user, error) in new[] { ("", NoUser), ("alice", Denied) })
-            (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, As(user)))).Status.Detail.ShouldBe(error);
+            (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, As(user))))
+                .Status.Detail.ShouldBe(error);
         (await service.MemberList(new(), As(""))).Members.Count.ShouldBe(2);
         (await service.MemberRemove(new() { ID = 0xB2 }, As("root"))).Members.Count.ShouldBe(1);
     }

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;
 
-/// <summary>After a start, the node's state can be older than the command that enabled authentication.</summary>
+/// <summary>After a restart, a node may not yet have reapplied the command that enabled authentication.</summary>
 public sealed class LockedNodeTests
 {
     private static readonly ByteString s_key = ByteString.CopyFromUtf8("k");
@@ -19,7 +19,7 @@ public sealed class LockedNodeTests
 
     [Theory]
     [MemberData(nameof(Calls))]
-    public async Task A_client_without_a_user_gets_nothing_from_an_outdated_state(string path, IMessage request)
+    public async Task An_anonymous_client_cannot_read_while_the_node_replays_its_log(string path, IMessage request)
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.IsLocked = true;
@@ -34,7 +34,8 @@ public sealed class LockedNodeTests
         rig.Node.IsLocked = true;
         rig.Node.Leader = default;
         rig.Node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
-        var reply = await rig.Client.CallAsync("/etcdserverpb.Auth/Authenticate", new AuthenticateRequest { Name = "alice", Password = "apple" });
+        var reply = await rig.Client.CallAsync(
+            "/etcdserverpb.Auth/Authenticate", new AuthenticateRequest { Name = "alice", Password = "apple" });
         (reply.Code, reply.Message).ShouldBe((14, "etcdserver: no leader"));
     }
 }

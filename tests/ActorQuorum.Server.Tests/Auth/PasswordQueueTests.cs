@@ -6,7 +6,7 @@ namespace ActorQuorum.Server.Tests.Auth;
 public sealed class PasswordQueueTests
 {
     [Fact]
-    public async Task The_number_of_hashed_passwords_and_of_waiting_callers_is_limited()
+    public async Task Concurrent_hashes_and_waiting_callers_are_limited()
     {
         using var queue = new PasswordQueue();
         using var free = new ManualResetEventSlim();
@@ -29,11 +29,13 @@ public sealed class PasswordQueueTests
     }
 
     [Fact]
-    public async Task A_caller_that_gives_up_leaves_the_queue()
+    public async Task A_cancelled_caller_leaves_the_queue()
     {
         using var queue = new PasswordQueue();
         using var free = new ManualResetEventSlim();
-        var busy = Enumerable.Range(0, Environment.ProcessorCount).Select(_ => queue.RunAsync(() => free.Wait(Timeout.Infinite), CancellationToken.None)).ToList();
+        var busy = Enumerable.Range(0, Environment.ProcessorCount)
+            .Select(_ => queue.RunAsync(() => free.Wait(Timeout.Infinite), CancellationToken.None))
+            .ToList();
         for (var i = 0; i < PasswordQueue.Limit * 2; i++)
             await Should.ThrowAsync<OperationCanceledException>(() => queue.RunAsync(() => 1, new CancellationToken(canceled: true)));
         free.Set();

@@ -5,7 +5,7 @@ namespace ActorQuorum.Server.Tests.Clients;
 public sealed class BusyNodesTests
 {
     [Fact]
-    public async Task A_client_asks_busy_nodes_again_while_it_has_time()
+    public async Task A_client_retries_busy_nodes_within_its_timeout()
     {
         await using var one = await ServerRig.OpenAsync();
         await using var other = await ServerRig.OpenAsync();

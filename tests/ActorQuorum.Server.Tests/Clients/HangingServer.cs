@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
-/// <summary>Forwards connections to a server until it hangs. Then clients can connect, and get no answer.</summary>
+/// <summary>A TCP proxy that can simulate a hung server: it still accepts connections, but forwards nothing.</summary>
 internal sealed class HangingServer : IAsyncDisposable
 {
     private readonly IPEndPoint _server;

@@ -36,7 +36,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_client_has_the_store_of_its_cluster()
+    public async Task A_client_can_read_and_write_the_store()
     {
         var first = await Store.PutAsync("a/1", "one").InTime();
         (await Store.GetAsync("a/1").InTime()).ShouldBe(new("a/1", "one", first, first, 1));
@@ -51,7 +51,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_client_has_the_leases_of_its_cluster()
+    public async Task A_client_can_grant_renew_and_revoke_leases()
     {
         var id = await _client.Leases.GrantAsync(TimeSpan.FromSeconds(30)).InTime();
         await Store.PutAsync("a", "1", lease: id).InTime();
@@ -79,7 +79,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_lock_survives_the_nodes_that_a_client_used()
+    public async Task A_lock_survives_failover_to_another_node()
     {
         await using var locks = new QuorumLocks(Store, new() { TimeToLive = s_timeToLive });
         await using var others = new QuorumLocks(_cluster["n3"].Store);
@@ -95,7 +95,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         next.FencingToken.ShouldBeGreaterThan(held.FencingToken);
     }
 
-    /// <summary>Such a node accepts connections and requests, like a process that was stopped with SIGSTOP.</summary>
+    /// <summary>A hung node still accepts connections and requests, like a process stopped with SIGSTOP.</summary>
     [Fact]
     public async Task A_lock_survives_a_node_that_hangs()
     {
@@ -118,18 +118,19 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         var first = await client.Store.PutAsync("a", "1").InTime();
         await using var changes = client.Store.WatchAsync(StoreRange.Of("a"), first).GetAsyncEnumerator();
 
-        // The client would notice after ten seconds that the first node hangs.
+        // If the watch started on the hung node, the client would take ten seconds to detect it.
         (await changes.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(8))).ShouldBeTrue();
     }
 
     [Fact]
-    public async Task A_cluster_without_an_answer_is_an_error()
+    public async Task An_unreachable_cluster_and_invalid_endpoints_are_errors()
     {
         foreach (var server in _servers) await server.DisposeAsync();
         var error = await Should.ThrowAsync<QuorumException>(() => Store.PutAsync("a", "1").InTime());
         error.Error.ShouldBe(QuorumError.NoLeader);
         error.Message.ShouldStartWith("no quorum: 127.0.0.1:");
-        Should.Throw<ArgumentException>(() => new QuorumClient("127.0.0.1")).Message.ShouldStartWith("'127.0.0.1' is not an endpoint: give host:port");
+        Should.Throw<ArgumentException>(() => new QuorumClient("127.0.0.1"))
+            .Message.ShouldStartWith("'127.0.0.1' is not an endpoint: use host:port");
         Should.Throw<ArgumentException>(() => new QuorumClient());
     }
 }

@@ -8,7 +8,6 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 
-/// <summary>The state of a cluster on the web page.</summary>
 [Trait("Issue", "17.1")]
 public sealed class ClusterObserverTests
 {
@@ -19,11 +18,11 @@ public sealed class ClusterObserverTests
     private TimeSpan _now = s_second;
 
     [Theory]
-    [InlineData(1, "The cluster has one voting member, so it survives no failure. Add two members to survive one.")]
+    [InlineData(1, "The cluster has one voting member, so it cannot survive a failure. Add two more members.")]
     [InlineData(2, "The cluster has two voting members and needs both. Add a third one to survive a failure.")]
     [InlineData(3, "The cluster keeps working if one more member fails.")]
     [InlineData(5, "The cluster keeps working if 2 more members fail.")]
-    public void A_healthy_cluster_says_how_many_members_can_fail(int members, string explanation)
+    public void A_healthy_cluster_reports_how_many_members_can_fail(int members, string explanation)
     {
         var overview = Observe(Leader, [.. Enumerable.Range(1, members).Select(Up)]);
         (overview.Health, overview.Headline, overview.Explanation).ShouldBe((Health.Good, "Healthy", explanation));
@@ -31,28 +30,32 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
-    public void A_member_that_is_down_is_named_with_its_address()
+    public void An_unreachable_member_is_reported_with_its_address()
     {
         var overview = Observe(Leader, Up(1), Up(2), Down(3));
-        (overview.Headline, overview.Explanation).ShouldBe(("Working, but needs attention", "If one more member fails, the cluster stops serving clients."));
+        (overview.Headline, overview.Explanation)
+            .ShouldBe(("Working, but needs attention", "If one more member fails, the cluster stops serving clients."));
         overview.Notices.ShouldHaveSingleItem().ShouldBe(new()
         {
-            Severity = Health.Impaired, Problem = "n3 cannot be reached.", Remedy = "Start it, or check the network between this node and n3:1.",
+            Severity = Health.Impaired,
+            Problem = "n3 cannot be reached.",
+            Remedy = "Start it, or check the network between this node and n3:1.",
         });
         overview.Members[2].Role.ShouldBe("unreachable");
     }
 
     [Fact]
-    public void A_node_without_a_quorum_says_how_many_members_are_needed()
+    public void A_node_without_a_quorum_reports_how_many_members_are_needed()
     {
         var overview = Observe(s_nobody, Up(1), Down(2), Down(3));
         (overview.Health, overview.Headline).ShouldBe((Health.Bad, "No quorum"));
         overview.Explanation.ShouldStartWith("1 of 3 voting members can be reached from here, and 2 are needed.");
-        overview.Notices.Select(notice => notice.Problem).ShouldBe(["n2 cannot be reached.", "n3 cannot be reached.", "Are the missing members lost for good?"]);
+        overview.Notices.Select(notice => notice.Problem)
+            .ShouldBe(["n2 cannot be reached.", "n3 cannot be reached.", "Are the missing members lost for good?"]);
     }
 
     [Fact]
-    public void A_missing_leader_is_an_election_at_first_and_a_fault_later()
+    public void A_missing_leader_is_reported_as_an_election_at_first_and_later_as_a_fault()
     {
         Observe(s_nobody, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
         _now += TimeSpan.FromSeconds(6);
@@ -66,7 +69,8 @@ public sealed class ClusterObserverTests
         Observe(s_nobody, Up(1, summary => summary with { CanVote = false }), Down(2)).Headline.ShouldBe("Waiting for all members");
 
     [Fact]
-    public void A_node_that_was_removed_says_so() => Observe(s_nobody, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
+    public void A_removed_node_reports_its_removal() =>
+        Observe(s_nobody, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
 
     [Fact]
     public void An_alarm_comes_first_with_its_remedy()
@@ -79,7 +83,7 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
-    public void A_busy_member_can_miss_a_question()
+    public void A_busy_member_may_miss_a_survey()
     {
         Observe(Leader, Up(1), Up(2), Up(3));
         Observe(Leader, Up(1), Up(2), Silent(3)).Headline.ShouldBe("Healthy");
@@ -88,13 +92,13 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
-    public void Rates_are_those_of_the_last_seconds()
+    public void Rates_cover_the_last_few_seconds()
     {
         Observe(Leader, Busy(1), Busy(2)).HasRequestsPerSecond.ShouldBeFalse();
         for (var i = 0; i < 20; i++) Observe(Leader, Busy(1), Busy(2));
         var overview = Observe(Leader, Busy(1), Busy(2));
 
-        // Two members with 100 requests each in every second.
+        // Two members, each with 100 requests per second.
         overview.RequestsPerSecond.ShouldBe(200, tolerance: 0.1);
         overview.WriteP99Ms.ShouldBe(1, tolerance: 0.1);
 
@@ -109,13 +113,15 @@ public sealed class ClusterObserverTests
     public void A_restarted_member_counts_from_zero_again()
     {
         Observe(Leader, Up(1, summary => summary with { Requests = 1000 }));
-        Observe(Leader, Up(1, summary => summary with { Requests = 3, Uptime = TimeSpan.FromMilliseconds(5) })).HasRequestsPerSecond.ShouldBeFalse();
+        Observe(Leader, Up(1, summary => summary with { Requests = 3, Uptime = TimeSpan.FromMilliseconds(5) }))
+            .HasRequestsPerSecond.ShouldBeFalse();
     }
 
     [Fact]
     public void Only_the_winner_of_an_election_knows_its_cause()
     {
-        ElectionRecord won = new(7, Leader, s_second, ElectionCause.LeaderSilent, new(2), s_second), heard = new(7, Leader, default, ElectionCause.Unknown, default, default);
+        ElectionRecord won = new(7, Leader, s_second, ElectionCause.LeaderSilent, new(2), s_second);
+        ElectionRecord heard = new(7, Leader, default, ElectionCause.Unknown, default, default);
         ElectionRecord lost = new(6, s_nobody, 2 * s_second, ElectionCause.NoLeader, default, default);
         var overview = Observe(Leader, Up(1, With(won)), Up(2, With(heard, lost)), Up(3, With(heard)));
         overview.Elections.ShouldBe(
@@ -125,7 +131,8 @@ public sealed class ClusterObserverTests
         ]);
         overview.LedMs.ShouldBe(1000);
 
-        static Func<NodeSummary, NodeSummary> With(params ImmutableArray<ElectionRecord> elections) => summary => summary with { Elections = elections };
+        static Func<NodeSummary, NodeSummary> With(params ImmutableArray<ElectionRecord> elections) =>
+            summary => summary with { Elections = elections };
     }
 
     private static MemberId Leader => new(1);
@@ -136,7 +143,8 @@ public sealed class ClusterObserverTests
 
     private static SurveyedMember Silent(int number) => new(InfoOf(number), IsConnected: true, null);
 
-    private static NodeStatus StatusOf(MemberId leader) => new() { ClusterId = 1, Self = InfoOf(1), Members = [], Leader = leader, Term = 7 };
+    private static NodeStatus StatusOf(MemberId leader) =>
+        new() { ClusterId = 1, Self = InfoOf(1), Members = [], Leader = leader, Term = 7 };
 
     private SurveyedMember Up(int number) => Up(number, summary => summary);
 

@@ -21,7 +21,7 @@ public sealed class OverviewServiceTests
             await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
             await using var overviews = new OverviewReader(server.Address);
 
-            // The connections between followers come a moment later.
+            // The followers may take a moment longer to connect to each other.
             var overview = await overviews.ReadUntilAsync(overview => overview.Members.All(member => member.Answers));
             (overview.Leader, overview.Node).ShouldBe((leader.Status.Self.Id.Value, node.Status.Self.Id.Value));
             overview.Headline.ShouldBe("Healthy");
@@ -31,7 +31,7 @@ public sealed class OverviewServiceTests
     }
 
     [Fact]
-    public async Task A_node_alone_still_answers()
+    public async Task A_node_without_a_quorum_still_responds()
     {
         await using var cluster = await OwnCluster.StartAsync(3);
         await cluster.LeaderAsync();
@@ -44,7 +44,7 @@ public sealed class OverviewServiceTests
     }
 
     [Fact]
-    public async Task A_stream_ends_when_users_are_enabled()
+    public async Task An_anonymous_stream_ends_when_authentication_is_enabled()
     {
         await using var cluster = await OwnCluster.StartAsync(1);
         await cluster.LeaderAsync();
@@ -55,13 +55,14 @@ public sealed class OverviewServiceTests
         await CallAsync("/v3/auth/user/add", """{"name":"root","password":"secret"}""");
         await CallAsync("/v3/auth/user/grant", """{"user":"root","role":"root"}""");
         await CallAsync("/v3/auth/enable", "{}");
-        (await Should.ThrowAsync<InvalidOperationException>(() => overviews.ReadUntilAsync(_ => false))).Message.ShouldContain("user name is empty");
+        (await Should.ThrowAsync<InvalidOperationException>(() => overviews.ReadUntilAsync(_ => false)))
+            .Message.ShouldContain("user name is empty");
 
         async Task CallAsync(string path, string json) => (await client.PostAsync(path, json)).Status.ShouldBe(200);
     }
 
     [Fact]
-    public async Task A_node_that_cannot_ask_the_others_says_so()
+    public async Task A_node_without_survey_support_returns_not_implemented()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -78,7 +79,10 @@ public sealed class OverviewServiceTests
         {
             if (_lines is null)
             {
-                using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{address}{Overview}") { Content = new StringContent("{}") };
+                using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{address}{Overview}")
+                {
+                    Content = new StringContent("{}"),
+                };
                 var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
                 _lines = new(await answer.Content.ReadAsStreamAsync());
             }

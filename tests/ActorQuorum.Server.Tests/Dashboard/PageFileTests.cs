@@ -2,7 +2,6 @@ using System.Net;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 
-/// <summary>The files of the web page.</summary>
 [Trait("Issue", "17.5")]
 public sealed class PageFileTests : IAsyncLifetime, IDisposable
 {
@@ -27,7 +26,7 @@ public sealed class PageFileTests : IAsyncLifetime, IDisposable
     [InlineData("/app.js", "text/javascript")]
     [InlineData("/style.css", "text/css")]
     [InlineData("/icon.svg", "image/svg+xml")]
-    public async Task A_file_has_its_type_and_runs_only_the_pages_own_scripts(string path, string type)
+    public async Task A_file_is_served_with_its_content_type_and_a_content_security_policy(string path, string type)
     {
         using var answer = await _browser.GetAsync(path);
         answer.StatusCode.ShouldBe(HttpStatusCode.OK);
@@ -47,11 +46,12 @@ public sealed class PageFileTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task All_files_together_are_small()
+    public async Task The_total_download_size_is_within_the_limit()
     {
         const string Folder = "Dashboard/Pages";
         var total = 0;
-        foreach (var name in typeof(EtcdServer).Assembly.GetManifestResourceNames().Where(name => name.StartsWith(Folder, StringComparison.Ordinal)))
+        var resources = typeof(EtcdServer).Assembly.GetManifestResourceNames();
+        foreach (var name in resources.Where(name => name.StartsWith(Folder, StringComparison.Ordinal)))
         {
             using var answer = await _browser.GetAsync(name[Folder.Length..].Replace('\\', '/'));
             answer.StatusCode.ShouldBe(HttpStatusCode.OK, name);
@@ -62,7 +62,7 @@ public sealed class PageFileTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_page_of_another_site_cannot_be_mistaken_for_the_nodes_own()
+    public async Task A_request_with_an_unknown_host_name_is_refused()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/");
         request.Headers.Host = "evil.example";

@@ -9,7 +9,7 @@ public sealed class DebugServiceTests
     private const string Dump = "/actorquorum.v1.Debug/Dump";
 
     [Fact]
-    public async Task The_answer_has_the_whole_internal_state()
+    public async Task The_dump_contains_the_whole_internal_state()
     {
         var node = new InspectableNode();
         await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
@@ -24,7 +24,10 @@ public sealed class DebugServiceTests
             FirstIndex = 3, LastIndex = 2, LastTerm = 6, CommitIndex = 1, AppliedIndex = 0, DurableIndex = 9, LogSizeBytes = 12_345,
             Followers =
             {
-                new Follower { Id = 0xB2, Name = "n2", MatchIndex = 4, NextIndex = 6, Probing = true, Proven = true, UnderWay = 2, SinceHeardMs = 15 },
+                new Follower
+                {
+                    Id = 0xB2, Name = "n2", MatchIndex = 4, NextIndex = 6, Probing = true, Proven = true, UnderWay = 2, SinceHeardMs = 15,
+                },
             },
             Peers = { new Peer { Id = 0xB2, Name = "n2", Connected = true, QueuedMessages = 3, QueuedBytes = 99 } },
             Queues = { new Queue { Name = "mailbox node", Length = 5 }, new Queue { Name = "requests pending", Length = 6, Limit = 7 } },
@@ -32,7 +35,7 @@ public sealed class DebugServiceTests
     }
 
     [Fact]
-    public async Task Unknown_members_are_sent_without_a_name()
+    public async Task Unknown_members_are_shown_by_id()
     {
         var node = new InspectableNode { Vote = MemberId.None, Follower = new(0xC3) };
         await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");

@@ -28,7 +28,8 @@ public sealed class MapActorQuorumTests
                 app.MapHealthChecks("/health");
             },
             services: services => services.AddHealthChecks());
-        (await program.Grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") })).Code.ShouldBe(0);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
+        (await program.Grpc.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
         var range = await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""");
         (range.Status, range.Body.Contains("\"value\":\"dg==\"", StringComparison.Ordinal)).ShouldBe((200, true), range.Body);
         (await program.Json.GetAsync("/version")).Body.ShouldContain("etcdserver");
@@ -48,7 +49,7 @@ public sealed class MapActorQuorumTests
         await using var program = await WebProgram.StartAsync(app => app.MapActorQuorumDashboard("/admin/quorum"));
         (await program.Json.GetAsync("/admin/quorum/")).Body.ShouldContain("<title>ActorQuorum</title>");
 
-        // Without the slash at the end, the relative addresses in the page would be wrong.
+        // This redirects, because the page's relative URLs need the trailing slash.
         (await program.Json.GetAsync("/admin/quorum")).Body.ShouldContain("<title>ActorQuorum</title>");
         (await program.Json.GetAsync("/admin/quorum/app.js")).Status.ShouldBe(200);
         (await program.Json.PostAsync("/admin/quorum/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(200);
@@ -56,12 +57,12 @@ public sealed class MapActorQuorumTests
         (await program.Json.GetAsync("/")).Status.ShouldBe(404);
     }
 
-    /// <summary>The program can allow its own API for all web sites. The node still refuses them.</summary>
     [Fact]
-    public async Task A_page_of_another_site_is_refused_even_if_the_program_allows_all()
+    public async Task A_cross_site_request_is_refused_even_if_the_CORS_policy_allows_any_origin()
     {
         await using var program = await WebProgram.StartAsync(
-            app => app.UseCors(policy => policy.AllowAnyOrigin().AllowAnyHeader().AllowAnyMethod()), services: services => services.AddCors());
+            app => app.UseCors(policy => policy.AllowAnyOrigin().AllowAnyHeader().AllowAnyMethod()),
+            services: services => services.AddCors());
         (await program.Json.BrowseAsync(HttpMethod.Post, "/v3/kv/deleterange", null, "https://evil.example")).Status.ShouldBe(403);
         (await program.Json.BrowseAsync(HttpMethod.Get, "/metrics", "evil.example", null)).Status.ShouldBe(403);
 
@@ -76,7 +77,8 @@ public sealed class MapActorQuorumTests
     {
         await using var program = await WebProgram.StartAsync();
         var value = new byte[3 << 20];
-        var reply = await program.Grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) });
+        var reply = await program.Grpc.CallAsync(
+            ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) });
         (reply.Code, reply.Message).ShouldBe((8, $"grpc: received message larger than max ({value.Length + 8} vs. {2 << 20})"));
         (await program.Json.PostAsync(Put, $$"""{"key":"aw==","value":"{{Convert.ToBase64String(value)}}"}""")).Status.ShouldBe(429);
     }
@@ -84,7 +86,8 @@ public sealed class MapActorQuorumTests
     [Fact]
     public async Task The_memory_for_clients_is_limited()
     {
-        await using var program = await WebProgram.StartAsync(options: WebProgram.Options() with { Limits = new() { ClientMemoryBytes = 64 << 10 } });
+        await using var program = await WebProgram.StartAsync(
+            options: WebProgram.Options() with { Limits = new() { ClientMemoryBytes = 64 << 10 } });
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[100 << 10]) };
         (await program.Grpc.CallAsync(ServerRig.Put, put)).Message.ShouldBe("etcdserver: too many requests");
     }
@@ -98,7 +101,8 @@ public sealed class MapActorQuorumTests
         await CallAsync("/v3/auth/enable", "{}");
 
         (await program.Json.PostAsync(Put, KeyAndValue)).Status.ShouldBe(400);
-        (await program.Grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Message.ShouldBe("etcdserver: user name is empty");
+        (await program.Grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }))
+            .Message.ShouldBe("etcdserver: user name is empty");
         (await program.Json.PostAsync("/v3/auth/authenticate", """{"name":"eve","password":"secret"}""")).Status.ShouldBe(400);
         using var login = JsonDocument.Parse(await CallAsync("/v3/auth/authenticate", """{"name":"root","password":"secret"}"""));
         login.RootElement.GetProperty("token").GetString().ShouldNotBeNullOrEmpty();
@@ -112,10 +116,11 @@ public sealed class MapActorQuorumTests
     }
 
     [Fact]
-    public async Task An_open_watch_does_not_delay_the_stop_of_the_program()
+    public async Task An_open_watch_does_not_delay_shutdown()
     {
         await using var program = await WebProgram.StartAsync();
-        await using var watch = await program.Grpc.OpenAsync(ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } });
+        await using var watch = await program.Grpc.OpenAsync(
+            ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } });
         await watch.ReadExactlyAsync(new byte[5]).AsTask().InTime();
         var clock = Stopwatch.StartNew();
         await program.StopAsync().InTime();
@@ -129,23 +134,27 @@ public sealed class MapActorQuorumTests
     {
         await using var program = await WebProgram.StartAsync();
         var kestrel = program.Services.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
-        kestrel.RequestHeaderEncodingSelector(":authority").ShouldNotBeNull().GetString("http://127.0.0.1:2391"u8).ShouldBe("127.0.0.1:2391");
+        kestrel.RequestHeaderEncodingSelector(":authority").ShouldNotBeNull()
+            .GetString("http://127.0.0.1:2391"u8).ShouldBe("127.0.0.1:2391");
         kestrel.RequestHeaderEncodingSelector("host").ShouldBeNull();
     }
 
     [Fact]
-    public async Task A_program_with_another_address_logs_the_address_for_clients()
+    public async Task A_client_address_that_differs_from_the_listening_address_is_logged()
     {
         var log = new RecordingLoggers();
         await using var program = await WebProgram.StartAsync(log: log);
-        log.Lines.ShouldContain(line => line.StartsWith("Information: n1 reports the client address 127.0.0.1:2391, but this program listens at http://", StringComparison.Ordinal));
+        log.Lines.ShouldContain(line => line.StartsWith(
+            "Information: n1 reports the client address 127.0.0.1:2391, but this program listens at http://", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void Settings_that_only_the_nodes_own_server_can_fulfil_are_refused()
+    public void Settings_that_need_a_standalone_server_are_refused()
     {
-        Map(WebProgram.Options() with { Server = new() { AdminAddress = "127.0.0.1:1" } }).Message.ShouldStartWith("server.admin-address cannot be used with MapActorQuorum");
-        Map(WebProgram.Options() with { Server = new() { Tls = new() { Certificate = "n1.pem" } } }).Message.ShouldStartWith("server.tls cannot be used with MapActorQuorum");
+        Map(WebProgram.Options() with { Server = new() { AdminAddress = "127.0.0.1:1" } })
+            .Message.ShouldStartWith("server.admin-address cannot be used with MapActorQuorum");
+        Map(WebProgram.Options() with { Server = new() { Tls = new() { Certificate = "n1.pem" } } })
+            .Message.ShouldStartWith("server.tls cannot be used with MapActorQuorum");
         Map(null).Message.ShouldStartWith("There is no node to serve: call builder.Services.AddActorQuorum");
 
         static InvalidOperationException Map(NodeOptions? options)

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Tests.Endpoints;
 
-/// <summary>A web program with a node. Its Kestrel has one port for HTTP/1 and one for HTTP/2.</summary>
+/// <summary>An ASP.NET Core application that hosts a node, with one port for HTTP/1 and one for HTTP/2.</summary>
 internal sealed class WebProgram : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -19,7 +19,8 @@ internal sealed class WebProgram : IAsyncDisposable
     private WebProgram(WebApplication app)
     {
         _app = app;
-        string[] addresses = [.. app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Select(text => new Uri(text).Authority)];
+        var urls = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses;
+        string[] addresses = [.. urls.Select(text => new Uri(text).Authority)];
         Json = new(addresses[0]);
         Grpc = new(addresses[1]);
     }
@@ -32,11 +33,13 @@ internal sealed class WebProgram : IAsyncDisposable
 
     public static NodeOptions Options() => new()
     {
-        Name = "n1", ClusterName = "web", DataDirectory = "", Storage = StorageKind.Memory, Members = [new("n1", Loopback.FreeAddress(), "127.0.0.1:2391")],
+        Name = "n1", ClusterName = "web", DataDirectory = "", Storage = StorageKind.Memory,
+        Members = [new("n1", Loopback.FreeAddress(), "127.0.0.1:2391")],
     };
 
     public static async Task<WebProgram> StartAsync(
-        Action<WebApplication>? configure = null, NodeOptions? options = null, Action<IServiceCollection>? services = null, ILoggerFactory? log = null)
+        Action<WebApplication>? configure = null, NodeOptions? options = null, Action<IServiceCollection>? services = null,
+        ILoggerFactory? log = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.ConfigureKestrel(kestrel =>

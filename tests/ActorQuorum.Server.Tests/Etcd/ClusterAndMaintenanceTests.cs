@@ -21,7 +21,7 @@ public sealed class ClusterAndMaintenanceTests
     }
 
     [Fact]
-    public async Task A_linearizable_member_list_asks_the_quorum()
+    public async Task A_linearizable_member_list_requires_a_quorum()
     {
         await using var rig = await ServerRig.OpenAsync();
         (await rig.Client.CallAsync(ServerRig.MemberList, new MemberListRequest { Linearizable = true })).Code.ShouldBe(0);
@@ -33,7 +33,7 @@ public sealed class ClusterAndMaintenanceTests
     }
 
     [Fact]
-    public async Task The_status_has_the_state_of_the_node()
+    public async Task The_status_reports_the_state_of_the_node()
     {
         await using var rig = await ServerRig.OpenAsync();
         var status = (await rig.Client.CallAsync(ServerRig.Status, new StatusRequest())).Read(StatusResponse.Parser);
@@ -46,7 +46,7 @@ public sealed class ClusterAndMaintenanceTests
     }
 
     [Fact]
-    public async Task The_status_of_a_node_without_a_leader_or_a_vote_has_errors()
+    public async Task The_status_lists_errors_if_the_node_has_no_leader_and_cannot_vote()
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Leader = MemberId.None;

@@ -18,7 +18,7 @@ public sealed class ErrorTableTests
         { QuorumError.Stopped, 14, "etcdserver: server stopped" },
         { QuorumError.LeaderUnreachable, 14, "etcdserver: no leader" },
         { QuorumError.NotAMember, 14, "actorquorum: this node is not part of a cluster" },
-        { QuorumError.ChangeInProgress, 9, "actorquorum: another change of the membership is in progress" },
+        { QuorumError.ChangeInProgress, 9, "actorquorum: another membership change is in progress" },
         { QuorumError.AlreadyAMember, 9, "etcdserver: Peer URLs already exists" },
         { QuorumError.NoSuchMember, 5, "etcdserver: member not found" },
         { QuorumError.NotALearner, 9, "etcdserver: can only promote a learner member" },
@@ -49,7 +49,7 @@ public sealed class ErrorTableTests
         Table.Select(row => (QuorumError)((object[])row)[0]).ShouldBe(Enum.GetValues<QuorumError>(), ignoreOrder: true);
 
     [Fact]
-    public async Task Locks_and_elections_return_the_text_of_the_store()
+    public async Task Locks_and_elections_return_the_error_message_from_the_store()
     {
         await using var rig = await ServerRig.OpenAsync();
         var reply = await rig.Client.CallAsync("/v3lockpb.Lock/Lock", new LockRequest { Name = ByteString.CopyFromUtf8("a"), Lease = 77 });
@@ -57,11 +57,11 @@ public sealed class ErrorTableTests
     }
 
     [Fact]
-    public async Task The_client_gets_no_details_of_an_error_in_the_server()
+    public async Task Details_of_an_internal_error_are_hidden_from_the_client()
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new InvalidOperationException("a secret");
         var reply = await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
-        (reply.Code, reply.Message).ShouldBe((13, "actorquorum: an error in the server; its log has the details"));
+        (reply.Code, reply.Message).ShouldBe((13, "actorquorum: internal error; see the server log for details"));
     }
 }

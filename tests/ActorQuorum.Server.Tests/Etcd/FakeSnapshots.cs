@@ -36,6 +36,6 @@ internal sealed class FakeSnapshots
 
     private void Ended(SnapshotExport export)
     {
-        lock (_out) _out.Remove(export).ShouldBeTrue("it ends once");
+        lock (_out) _out.Remove(export).ShouldBeTrue("an export is released only once");
     }
 }

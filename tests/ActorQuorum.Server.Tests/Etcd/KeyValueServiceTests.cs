@@ -64,7 +64,8 @@ public sealed class KeyValueServiceTests
         await using var rig = await ServerRig.OpenAsync();
         foreach (var value in new[] { "1", "2", "3" })
         {
-            (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = s_key, Value = ByteString.CopyFromUtf8(value) })).Code.ShouldBe(0);
+            (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = s_key, Value = ByteString.CopyFromUtf8(value) }))
+                .Code.ShouldBe(0);
         }
 
         var compacted = (await rig.Client.CallAsync(ServerRig.Compact, new CompactionRequest { Revision = 3, Physical = true }))
@@ -91,12 +92,15 @@ public sealed class KeyValueServiceTests
     public async Task An_invalid_request_is_refused_before_it_reaches_the_node()
     {
         await using var rig = await ServerRig.OpenAsync();
-        await RefusedAsync(ServerRig.Put, new PutRequest { Key = s_key, Value = s_key, IgnoreValue = true }, "etcdserver: value is provided");
+        await RefusedAsync(
+            ServerRig.Put, new PutRequest { Key = s_key, Value = s_key, IgnoreValue = true }, "etcdserver: value is provided");
         await RefusedAsync(ServerRig.Put, new PutRequest { Key = s_key, Lease = 5, IgnoreLease = true }, "etcdserver: lease is provided");
         await RefusedAsync(
-            ServerRig.Range, new RangeRequest { Key = s_key, SortTarget = (RangeRequest.Types.SortTarget)5 }, "etcdserver: invalid sort option");
+            ServerRig.Range, new RangeRequest { Key = s_key, SortTarget = (RangeRequest.Types.SortTarget)5 },
+            "etcdserver: invalid sort option");
         await RefusedAsync(
-            ServerRig.Put, new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[3 << 19]) }, "etcdserver: request is too large");
+            ServerRig.Put, new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[3 << 19]) },
+            "etcdserver: request is too large");
         rig.Node.Requests.ShouldBe(0);
 
         async Task RefusedAsync(string path, IMessage request, string error)

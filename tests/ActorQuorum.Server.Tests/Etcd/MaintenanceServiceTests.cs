@@ -9,7 +9,7 @@ public sealed class MaintenanceServiceTests
     private static readonly PutRequest s_put = new() { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
 
     [Fact]
-    public async Task An_alarm_for_space_refuses_puts_until_it_is_deactivated()
+    public async Task A_NOSPACE_alarm_blocks_puts_until_it_is_deactivated()
     {
         await using var rig = await ServerRig.OpenAsync();
         var alarm = new AlarmMember { MemberID = 0xA1, Alarm = AlarmType.Nospace };
@@ -21,7 +21,8 @@ public sealed class MaintenanceServiceTests
         (await rig.Client.CallAsync(ServerRig.Txn, txn)).Code.ShouldBe(8);
         (await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = s_put.Key })).Code.ShouldBe(0);
         (await rig.Client.CallAsync(ServerRig.DeleteRange, new DeleteRangeRequest { Key = s_put.Key })).Code.ShouldBe(0);
-        (await rig.Client.CallAsync(ServerRig.Status, new StatusRequest())).Read(StatusResponse.Parser).Errors.ShouldBe(["memberID:161 alarm:NOSPACE "]);
+        (await rig.Client.CallAsync(ServerRig.Status, new StatusRequest())).Read(StatusResponse.Parser)
+            .Errors.ShouldBe(["memberID:161 alarm:NOSPACE "]);
 
         (await AlarmAsync(rig, AlarmRequest.Types.AlarmAction.Deactivate)).ShouldBe([alarm]);
         (await AlarmAsync(rig, AlarmRequest.Types.AlarmAction.Deactivate)).ShouldBeEmpty();
@@ -29,7 +30,7 @@ public sealed class MaintenanceServiceTests
     }
 
     [Fact]
-    public async Task An_alarm_for_damage_refuses_all_but_deletes()
+    public async Task A_CORRUPT_alarm_blocks_everything_except_deletes()
     {
         await using var rig = await ServerRig.OpenAsync();
         await AlarmAsync(rig, AlarmRequest.Types.AlarmAction.Activate, AlarmType.Corrupt);
@@ -42,7 +43,7 @@ public sealed class MaintenanceServiceTests
     }
 
     [Fact]
-    public async Task A_hash_belongs_to_a_revision()
+    public async Task The_hash_at_a_revision_is_not_changed_by_later_writes()
     {
         await using var rig = await ServerRig.OpenAsync();
         await rig.Client.CallAsync(ServerRig.Put, s_put);
@@ -52,7 +53,8 @@ public sealed class MaintenanceServiceTests
         (await HashAsync(rig, 2)).Hash.ShouldBe(first.Hash);
         (await HashAsync(rig, 3)).Hash.ShouldNotBe(first.Hash);
         (first.HashRevision, first.CompactRevision, first.Header.Revision).ShouldBe((2, -1, 2));
-        (await rig.Client.CallAsync(Service + "Hash", new HashRequest())).Read(HashResponse.Parser).Hash.ShouldBe((await HashAsync(rig, 4)).Hash);
+        (await rig.Client.CallAsync(Service + "Hash", new HashRequest())).Read(HashResponse.Parser)
+            .Hash.ShouldBe((await HashAsync(rig, 4)).Hash);
 
         await rig.Client.CallAsync(ServerRig.Compact, new CompactionRequest { Revision = 3 });
         (await rig.Client.CallAsync(Service + "HashKV", new HashKVRequest { Revision = 2 })).Code.ShouldBe(11);

@@ -5,7 +5,7 @@ using Member = ActorQuorum.KeyValues.Etcd.Member;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 
-/// <summary>Codes and texts are those of etcd 3.4.23.</summary>
+/// <summary>The status codes and messages match etcd 3.4.23.</summary>
 [Trait("Row", "CO-3")]
 public sealed class MemberChangeTests
 {
@@ -20,7 +20,8 @@ public sealed class MemberChangeTests
     {
         await using var rig = await ServerRig.OpenAsync();
 
-        var added = await CallAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://127.0.0.1:7103" }, IsLearner = true }, MemberAddResponse.Parser);
+        var added = await CallAsync(
+            rig, Add, new MemberAddRequest { PeerURLs = { "http://127.0.0.1:7103" }, IsLearner = true }, MemberAddResponse.Parser);
         added.Member.ShouldBe(new Member { ID = 0xC3, PeerURLs = { "http://127.0.0.1:7103" }, IsLearner = true });
         added.Members.Count.ShouldBe(3);
         (added.Header.ClusterId, added.Header.MemberId, added.Header.RaftTerm).ShouldBe((0xFEDC_BA98_7654_3210UL, 0xA1UL, 7UL));
@@ -28,7 +29,8 @@ public sealed class MemberChangeTests
         var promoted = await CallAsync(rig, Promote, new MemberPromoteRequest { ID = 0xC3 }, MemberPromoteResponse.Parser);
         promoted.Members.Single(member => member.ID == 0xC3).IsLearner.ShouldBeFalse();
 
-        var moved = await CallAsync(rig, Update, new MemberUpdateRequest { ID = 0xC3, PeerURLs = { "http://127.0.0.1:7999" } }, MemberUpdateResponse.Parser);
+        var moved = await CallAsync(
+            rig, Update, new MemberUpdateRequest { ID = 0xC3, PeerURLs = { "http://127.0.0.1:7999" } }, MemberUpdateResponse.Parser);
         moved.Members.Single(member => member.ID == 0xC3).PeerURLs.ShouldBe(["http://127.0.0.1:7999"]);
 
         var removed = await CallAsync(rig, Remove, new MemberRemoveRequest { ID = 0xC3 }, MemberRemoveResponse.Parser);
@@ -36,7 +38,7 @@ public sealed class MemberChangeTests
     }
 
     [Fact]
-    public async Task One_request_of_aq_can_add_several_members_with_client_addresses()
+    public async Task One_request_can_add_several_members_with_client_addresses()
     {
         await using var rig = await ServerRig.OpenAsync();
         var request = new MemberAddRequest
@@ -52,11 +54,15 @@ public sealed class MemberChangeTests
         rig.Node.Members.Count.ShouldBe(2);
     }
 
-    public static TheoryData<string> BadAddresses => ["", "127.0.0.1:1", "http://127.0.0.1", "http://127.0.0.1:1/x", "https://127.0.0.1:1/x", "ftp://127.0.0.1:1", "http://:1", "http://127.0.0.1:70000"];
+    public static TheoryData<string> BadAddresses =>
+    [
+        "", "127.0.0.1:1", "http://127.0.0.1", "http://127.0.0.1:1/x", "https://127.0.0.1:1/x", "ftp://127.0.0.1:1", "http://:1",
+        "http://127.0.0.1:70000",
+    ];
 
     [Theory]
     [MemberData(nameof(BadAddresses))]
-    public async Task An_invalid_URL_gets_the_error_of_etcd(string url)
+    public async Task An_invalid_URL_gets_the_same_error_as_in_etcd(string url)
     {
         await using var rig = await ServerRig.OpenAsync();
         await RefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { url } }, 3, BadUrls);
@@ -71,7 +77,9 @@ public sealed class MemberChangeTests
         await RefusedAsync(rig, Add, new MemberAddRequest(), 3, BadUrls);
         await RefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://a:1", "http://b:1" } }, 3, BadUrls);
         await RefusedAsync(rig, Add, new MemberAddRequest { Name = "no name", PeerURLs = { "http://a:1" } }, 3, BadUrls);
-        await RefusedAsync(rig, Add, new MemberAddRequest { Name = "n3", PeerURLs = { "http://a:1" }, Others = { new AddedMember { Name = "n4" } } }, 3, BadUrls);
+        await RefusedAsync(
+            rig, Add, new MemberAddRequest { Name = "n3", PeerURLs = { "http://a:1" }, Others = { new AddedMember { Name = "n4" } } },
+            3, BadUrls);
         await RefusedAsync(rig, Update, new MemberUpdateRequest { ID = 0xB2 }, 3, BadUrls);
         rig.Node.Requests.ShouldBe(0);
     }
@@ -82,8 +90,8 @@ public sealed class MemberChangeTests
     [InlineData(QuorumError.NotALearner, 9, "etcdserver: can only promote a learner member", 400)]
     [InlineData(QuorumError.LearnerBehind, 9, "etcdserver: can only promote a learner member which is in sync with leader", 400)]
     [InlineData(QuorumError.TooFewVoters, 9, "etcdserver: re-configuration failed due to not enough started members", 400)]
-    [InlineData(QuorumError.ChangeInProgress, 9, "actorquorum: another change of the membership is in progress", 400)]
-    public async Task A_refused_change_has_the_code_and_text_of_etcd(QuorumError error, int code, string text, int httpStatus)
+    [InlineData(QuorumError.ChangeInProgress, 9, "actorquorum: another membership change is in progress", 400)]
+    public async Task A_refused_change_has_the_same_code_and_message_as_in_etcd(QuorumError error, int code, string text, int httpStatus)
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new QuorumException(error, "for the log");

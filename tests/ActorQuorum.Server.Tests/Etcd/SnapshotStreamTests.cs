@@ -8,7 +8,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 
-/// <summary>The method Maintenance/Snapshot. A client that stops reading does not keep the snapshot on the disk.</summary>
+/// <summary>Tests Maintenance/Snapshot. A client that stops reading must not keep the snapshot on disk.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotStreamTests
 {
@@ -78,7 +78,7 @@ public sealed class SnapshotStreamTests
     }
 
     [Fact]
-    public async Task Too_many_callers_get_the_error_of_etcd()
+    public async Task Too_many_callers_get_the_same_error_as_in_etcd()
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new QuorumException(QuorumError.Overloaded, "16 callers wait");
@@ -87,7 +87,7 @@ public sealed class SnapshotStreamTests
     }
 
     [Fact]
-    public async Task A_client_can_give_up_while_the_snapshot_is_written()
+    public async Task A_client_can_cancel_while_the_snapshot_is_being_written()
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Holds = true;
@@ -96,7 +96,7 @@ public sealed class SnapshotStreamTests
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call waits");
         await gone.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => call);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "it is forgotten");
+        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the export is cancelled");
     }
 
     [Fact]
@@ -170,9 +170,10 @@ public sealed class SnapshotStreamTests
         }
     }
 
-    private static Task WaitForScriptsAsync(ServerRig rig) => Eventually.ShouldBeAsync(() => rig.Node.Snapshots.Out.Count == 0, "the snapshot is released");
+    private static Task WaitForScriptsAsync(ServerRig rig) =>
+        Eventually.ShouldBeAsync(() => rig.Node.Snapshots.Out.Count == 0, "the snapshot is released");
 
-    /// <summary>A client that reads a part when the test says so.</summary>
+    /// <summary>A client that reads one chunk for each call to <see cref="TakeAsync"/>.</summary>
     private sealed class SlowClient : IAsyncStreamWriter<SnapshotResponse>
     {
         private readonly Channel<(SnapshotResponse Piece, TaskCompletionSource Taken)> _offered =

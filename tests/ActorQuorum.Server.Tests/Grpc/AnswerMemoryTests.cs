@@ -27,8 +27,8 @@ public sealed class AnswerMemoryTests
         await using var rig = await OpenAsync();
         using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
 
-        // A quarter is reserved for small requests, and each call needs a little besides its answer. With all calls at once, that could be the
-        // memory of an answer.
+        // Twelve responses fit, because a quarter of the budget is reserved for small requests. These calls go first, because the
+        // combined overhead of all the calls could otherwise crowd out one response.
         const int Answers = 12;
         for (var i = 0; i < Answers; i++) await stalled.CallAsync(ServerRig.Range, s_large);
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > Answers * ValueBytes, "the first answers wait");
@@ -72,11 +72,11 @@ public sealed class AnswerMemoryTests
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > ValueBytes, "the answer waits");
         while (slow.Received < ValueBytes)
         {
-            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(SlowClients.Timeout), "it waits for the next piece to be read");
+            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(SlowClients.Timeout), "the server waits for the client");
             _time.Advance(SlowClients.Timeout - TimeSpan.FromSeconds(1));
             var received = slow.Received;
             await slow.TakeAsync(stream: 1, sizeBytes: 64 << 10);
-            await Eventually.ShouldBeAsync(() => slow.Received >= Math.Min(received + (64 << 10), ValueBytes), "the next piece comes");
+            await Eventually.ShouldBeAsync(() => slow.Received >= Math.Min(received + (64 << 10), ValueBytes), "the next chunk arrives");
         }
 
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
@@ -91,12 +91,16 @@ public sealed class AnswerMemoryTests
         await using var answers = await rig.Client.OpenAsync(ServerRig.Watch, request);
         (await ReadAsync(answers)).Created.ShouldBeTrue();
         (await ReadAsync(answers)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes < 2 * MemoryBudget.CallBytes, "only the stream and its watch need memory");
+        await Eventually.ShouldBeAsync(
+            () => rig.Server.Budget.TakenBytes < 2 * MemoryBudget.CallBytes, "only the stream and its watch need memory");
     }
 
     [Theory]
-    [InlineData(65 << 20, 8, "actorquorum: the answer of 68157440 bytes exceeds the JSON limit of 67108864 bytes; set a limit, or use gRPC")]
-    [InlineData(20_000, 14, "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead")]
+    [InlineData(
+        65 << 20, 8, "actorquorum: the answer of 68157440 bytes exceeds the JSON limit of 67108864 bytes; set a limit, or use gRPC")]
+    [InlineData(
+        20_000, 14,
+        "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead")]
     public void An_answer_that_is_too_large_for_json_is_refused_before_it_is_converted(int sizeBytes, int code, string error)
     {
         var budget = new MemoryBudget(limitBytes: 50_000);

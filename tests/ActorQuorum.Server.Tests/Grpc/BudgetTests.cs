@@ -12,7 +12,7 @@ public sealed class BudgetTests
     private readonly ManualTime _time = new();
 
     [Fact]
-    public void Large_amounts_leave_a_quarter_to_small_ones()
+    public void A_quarter_of_the_budget_is_kept_for_small_reservations()
     {
         var budget = new MemoryBudget(limitBytes: 400_000);
         budget.TryTake(200_000).ShouldBeTrue();
@@ -24,7 +24,7 @@ public sealed class BudgetTests
     }
 
     [Fact]
-    public async Task A_refused_large_amount_does_not_refuse_small_ones()
+    public async Task A_failed_large_reservation_does_not_make_small_ones_fail()
     {
         var budget = new MemoryBudget(limitBytes: 400_000);
         using var ending = new CancellationTokenSource();
@@ -43,7 +43,7 @@ public sealed class BudgetTests
     }
 
     [Fact]
-    public void A_part_of_a_budget_has_its_own_limit_and_counts_in_the_whole()
+    public void A_child_budget_has_its_own_limit_and_counts_toward_its_parent()
     {
         var whole = new MemoryBudget(limitBytes: 1000);
         var part = new MemoryBudget(limitBytes: 500, whole);
@@ -57,15 +57,16 @@ public sealed class BudgetTests
     }
 
     [Fact]
-    public async Task A_client_that_stops_sending_its_message_loses_the_memory()
+    public async Task Memory_is_released_when_a_client_stops_sending_its_message()
     {
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000));
         var entering = new RequestLimits(1_000_000, budget, _time).EnterAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "it waits for the rest");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the server waits for the rest");
         budget.TakenBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
         _time.Advance(TimeSpan.FromSeconds(10));
-        (await entering.InTime()).ShouldBe((0, new Status(StatusCode.Cancelled, "actorquorum: the request came too slowly: less than 32 KiB in 10 s")));
+        (await entering.InTime())
+            .ShouldBe((0, new Status(StatusCode.Cancelled, "actorquorum: the request arrived too slowly: less than 32 KiB in 10 s")));
         budget.TakenBytes.ShouldBe(0);
     }
 
@@ -94,7 +95,7 @@ public sealed class BudgetTests
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[PieceBytes], claimedLength: 5 * PieceBytes));
         for (var i = 1; i < 5; i++)
         {
-            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(TimeSpan.FromSeconds(10)), "it waits for the next piece");
+            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(TimeSpan.FromSeconds(10)), "the server waits for more data");
             _time.Advance(TimeSpan.FromSeconds(9));
             await pipe.Writer.WriteAsync(new byte[PieceBytes]);
         }

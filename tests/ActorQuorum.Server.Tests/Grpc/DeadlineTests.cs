@@ -38,7 +38,7 @@ public sealed class DeadlineTests
     [InlineData("+5S")]
     [InlineData(" 5S")]
     [InlineData("123456789S")]
-    public void Other_texts_are_invalid(string text) => GrpcTimeout.TryParse(text, out _).ShouldBeFalse();
+    public void A_malformed_timeout_is_rejected(string text) => GrpcTimeout.TryParse(text, out _).ShouldBeFalse();
 
     [Fact]
     public async Task A_call_is_cancelled_at_its_deadline()
@@ -47,7 +47,7 @@ public sealed class DeadlineTests
         rig.Node.Holds = true;
         var reply = await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: "20m");
         (reply.Code, reply.Message).ShouldBe((4, "Deadline Exceeded"));
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node learns of it");
+        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
         rig.Node.Requests.ShouldBe(0);
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
     }
@@ -77,7 +77,7 @@ public sealed class DeadlineTests
 
         await timeout.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => call);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node learns of it");
+        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
 
         rig.Node.Holds = false;

@@ -36,7 +36,7 @@ public sealed class FramingTests
     [Theory]
     [InlineData(ServerRig.LeaseKeepAlive, 1u << 10)]
     [InlineData(ServerRig.Watch, 64u << 10)]
-    public async Task A_stream_has_small_messages(string path, uint limit)
+    public async Task Stream_messages_have_a_lower_size_limit(string path, uint limit)
     {
         await using var rig = await ServerRig.OpenAsync();
         (await rig.Client.SendAsync(path, WireClient.Frame([], claimedLength: limit + 1))).Code.ShouldBe(8);
@@ -116,7 +116,7 @@ public sealed class FramingTests
     }
 
     [Fact]
-    public async Task Other_verbs_than_post_are_refused()
+    public async Task Methods_other_than_POST_are_refused()
     {
         await using var rig = await ServerRig.OpenAsync();
         (await rig.Client.SendAsync(HttpMethod.Get, ServerRig.Put, null)).Http.ShouldBe(HttpStatusCode.NotFound);

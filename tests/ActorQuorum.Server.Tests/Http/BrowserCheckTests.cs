@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Tests.Http;
 
-/// <summary>A web page can send requests to a node that only its visitor can reach (etcd had CVE-2018-1098 and CVE-2018-1099).</summary>
+/// <summary>A malicious web page can reach a private node through a visitor's browser (etcd's CVE-2018-1098 and CVE-2018-1099).</summary>
 public sealed class BrowserCheckTests
 {
     private const string DeleteAll = "/v3/kv/deleterange";
@@ -19,7 +19,7 @@ public sealed class BrowserCheckTests
     [InlineData("GET", "/health", "evil.example", null)]
     [InlineData("GET", "/metrics", "evil.example", null)]
     [InlineData("GET", "/nothing", "evil.example", null)]
-    public async Task A_page_of_another_site_is_refused(string method, string path, string? host, string? origin)
+    public async Task A_cross_site_request_is_refused(string method, string path, string? host, string? origin)
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -31,7 +31,7 @@ public sealed class BrowserCheckTests
     }
 
     [Fact]
-    public async Task A_page_is_refused_over_http_2_as_well()
+    public async Task A_cross_site_request_is_also_refused_over_HTTP_2()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -39,7 +39,7 @@ public sealed class BrowserCheckTests
     }
 
     [Fact]
-    public async Task A_page_of_the_node_itself_is_served()
+    public async Task A_same_origin_request_is_served()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -47,7 +47,7 @@ public sealed class BrowserCheckTests
     }
 
     [Fact]
-    public async Task Allowed_names_are_served_also_behind_a_proxy_that_changes_the_host()
+    public async Task Allowed_hosts_are_served_even_behind_a_proxy_that_rewrites_the_host()
     {
         await using var rig = await ServerRig.OpenAsync(server: new ServerOptions { AllowedHosts = ["quorum.example"] });
         using var client = new JsonClient(rig.Server.Address);
@@ -74,7 +74,7 @@ public sealed class BrowserCheckTests
     public void The_name_of_the_machine_is_allowed() => IsAllowed(Dns.GetHostName() + ":2391").ShouldBeTrue();
 
     [Fact]
-    public void A_star_allows_everything()
+    public void A_wildcard_allows_everything()
     {
         var request = Request("evil.example");
         request.Headers.Origin = "null";
@@ -82,7 +82,7 @@ public sealed class BrowserCheckTests
     }
 
     [Fact]
-    public void With_TLS_the_client_has_checked_the_name()
+    public void With_TLS_only_the_origin_is_checked()
     {
         var request = Request("quorum.example");
         request.Scheme = "https";

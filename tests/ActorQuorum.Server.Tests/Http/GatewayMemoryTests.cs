@@ -10,14 +10,15 @@ namespace ActorQuorum.Server.Tests.Http;
 public sealed class GatewayMemoryTests
 {
     [Fact]
-    public async Task The_requests_of_a_stream_can_come_byte_by_byte()
+    public async Task Stream_requests_can_arrive_byte_by_byte()
     {
         var pipe = new Pipe();
         using var requests = new GatewayRequests(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
         for (var id = 1; id <= 3; id++)
         {
             var next = requests.MoveNext(CancellationToken.None);
-            foreach (var letter in System.Text.Encoding.UTF8.GetBytes($$""" {"ID":"{{id}}","x":[{"}":"\""}]} """)) await pipe.Writer.WriteAsync(new[] { letter });
+            foreach (var letter in System.Text.Encoding.UTF8.GetBytes($$""" {"ID":"{{id}}","x":[{"}":"\""}]} """))
+                await pipe.Writer.WriteAsync(new[] { letter });
             (await next.InTime()).ShouldBeTrue();
             ((LeaseKeepAliveRequest)requests.Current).ID.ShouldBe(id);
         }
@@ -27,13 +28,13 @@ public sealed class GatewayMemoryTests
     }
 
     [Fact]
-    public async Task An_incomplete_request_of_a_stream_counts_until_it_is_read()
+    public async Task An_incomplete_stream_request_is_charged_to_the_budget_until_it_is_read()
     {
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 100));
         using var requests = new GatewayRequests(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 1000, budget);
         var next = requests.MoveNext(CancellationToken.None);
         await pipe.Writer.WriteAsync("""{"ID":"""u8.ToArray());
-        await Eventually.ShouldBeAsync(() => budget.TakenBytes == 6, "it is counted");
+        await Eventually.ShouldBeAsync(() => budget.TakenBytes == 6, "the partial request is charged to the budget");
         await pipe.Writer.WriteAsync("""1}"""u8.ToArray());
         (await next.InTime()).ShouldBeTrue();
         budget.TakenBytes.ShouldBe(0);
@@ -44,18 +45,18 @@ public sealed class GatewayMemoryTests
     }
 
     [Fact]
-    public async Task A_client_that_stops_sending_its_request_loses_the_memory()
+    public async Task A_client_that_stops_sending_its_request_times_out()
     {
         var (pipe, budget, time) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000), new ManualTime());
         using var body = new HttpBody(limitBytes: 1_000_000, budget, time);
         var reading = body.ReadAsync(pipe.Reader, declaredBytes: 1_000_000, CancellationToken.None).AsTask();
         budget.TakenBytes.ShouldBe(1_000_000);
         time.Advance(TimeSpan.FromSeconds(10));
-        (await reading.InTime()).Detail.ShouldBe("actorquorum: the request came too slowly: less than 32 KiB in 10 s");
+        (await reading.InTime()).Detail.ShouldBe("actorquorum: the request arrived too slowly: less than 32 KiB in 10 s");
     }
 
     [Fact]
-    public async Task A_stream_has_small_requests()
+    public async Task Stream_requests_have_a_lower_size_limit()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);

@@ -21,16 +21,12 @@ internal sealed class JsonClient(string address, SslClientAuthenticationOptions?
 
     public Task<JsonReply> GetAsync(string path) => SendAsync(HttpMethod.Get, path, null);
 
-    /// <summary>Sends a request as a browser does for a web page.</summary>
-    /// <param name="method">The method.</param>
-    /// <param name="path">The path.</param>
-    /// <param name="host">The host in the page's URL for the node. Null for the address.</param>
-    /// <param name="origin">The origin of the page. Null for none.</param>
-    /// <param name="version">The version of HTTP.</param>
+    /// <summary>Sends a request as a browser would, with optional Host and Origin headers.</summary>
     public Task<JsonReply> BrowseAsync(HttpMethod method, string path, string? host, string? origin, Version? version = null) =>
         SendAsync(method, path, method == HttpMethod.Get ? null : new StringContent("{}"), version, host: host, origin: origin);
 
-    public async Task<JsonReply> SendAsync(HttpMethod method, string path, HttpContent? content, Version? version = null, string? timeout = null,
+    public async Task<JsonReply> SendAsync(
+        HttpMethod method, string path, HttpContent? content, Version? version = null, string? timeout = null,
         string? header = null, string? host = null, string? origin = null)
     {
         using var request = new HttpRequestMessage(method, path)

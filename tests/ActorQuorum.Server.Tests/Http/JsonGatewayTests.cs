@@ -72,7 +72,7 @@ public sealed class JsonGatewayTests
     [Trait("Row", "CO-6")]
     [InlineData(QuorumError.NoLeader, 503, 14, "etcdserver: no leader")]
     [InlineData(QuorumError.Overloaded, 429, 8, "etcdserver: too many requests")]
-    public async Task An_error_of_the_node_has_a_matching_HTTP_status(QuorumError error, int status, int code, string text)
+    public async Task A_node_error_maps_to_the_matching_HTTP_status(QuorumError error, int status, int code, string text)
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -82,13 +82,13 @@ public sealed class JsonGatewayTests
 
     [Fact]
     [Trait("Row", "RN-8")]
-    public async Task The_client_gets_no_details_of_an_error_in_the_server()
+    public async Task Details_of_an_internal_error_are_hidden_from_the_client()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
         rig.Node.Failure = new InvalidOperationException("secret");
         var reply = await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""");
-        reply.ShouldBe(Failure(500, 13, "actorquorum: an error in the server; its log has the details"));
+        reply.ShouldBe(Failure(500, 13, "actorquorum: internal error; see the server log for details"));
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class JsonGatewayTests
 
     [Fact]
     [Trait("Row", "RN-8")]
-    public async Task Other_verbs_than_post_are_refused()
+    public async Task Methods_other_than_POST_are_refused()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -165,7 +165,7 @@ public sealed class JsonGatewayTests
     }
 
     [Fact]
-    public async Task The_answers_of_a_stream_are_lines()
+    public async Task A_stream_has_one_response_per_line()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -177,7 +177,7 @@ public sealed class JsonGatewayTests
     }
 
     [Fact]
-    public async Task A_stream_that_fails_at_once_has_the_error_of_etcd_and_an_HTTP_status()
+    public async Task A_stream_that_fails_immediately_returns_the_etcd_error_and_an_HTTP_status()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
@@ -205,7 +205,7 @@ public sealed class JsonGatewayTests
         return MemoryIsReturnedAsync(rig);
     }
 
-    /// <summary>With HTTP/1, the client has the whole answer before the server returns the memory of the call.</summary>
+    /// <summary>Polls, because with HTTP/1 the client can receive the whole response before the server releases the memory.</summary>
     private static Task MemoryIsReturnedAsync(ServerRig rig) =>
         Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
 

@@ -50,7 +50,8 @@ public sealed class NodePagesTests
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
-        (await client.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}""")).Status.ShouldBe(200);
+        (await client.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}"""))
+            .Status.ShouldBe(200);
         (await client.GetAsync("/health")).ShouldBe(Ill("ALARM NOSPACE"));
         (await client.GetAsync("/health?exclude=NOSPACE")).ShouldBe(s_healthy);
         (await client.GetAsync("/readyz")).Body.ShouldBe("ok\n");
@@ -71,11 +72,12 @@ public sealed class NodePagesTests
     }
 
     [Fact]
-    public async Task The_page_has_the_version_of_etcds_API()
+    public async Task The_version_page_reports_the_etcd_API_version()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
-        (await client.GetAsync("/version")).ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"""));
+        (await client.GetAsync("/version"))
+            .ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"""));
     }
 
     [Theory]

@@ -59,7 +59,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_plain_client_learns_that_the_port_needs_TLS()
+    public async Task A_plaintext_client_is_told_that_the_port_requires_TLS()
     {
         await using var rig = await TlsServerRig.OpenAsync();
         using var json = new JsonClient(rig.Server.Address);
@@ -71,7 +71,8 @@ public sealed class ClientTlsTests
         await client.GetStream().WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray());
         using var reader = new StreamReader(client.GetStream());
         (await reader.ReadToEndAsync()).ShouldEndWith("this port requires TLS: use https://");
-        rig.Log.Shown.ShouldBe(["Warning: closed a connection from 127.0.0.1: it does not use TLS, but this port requires it: use https://"]);
+        rig.Log.Shown.ShouldBe(
+            ["Warning: closed a connection from 127.0.0.1: it does not use TLS, but this port requires it: use https://"]);
     }
 
     [Fact]
@@ -88,7 +89,10 @@ public sealed class ClientTlsTests
             (await reader.ReadToEndAsync()).ShouldEndWith("This port does not support TLS: use http://.\n");
         }
 
-        log.Shown.ShouldBe(["Warning: closed a connection from 127.0.0.1: it uses TLS, but this port is plain: use http://, or set server.tls.certificate"]);
+        log.Shown.ShouldBe(
+        [
+            "Warning: closed a connection from 127.0.0.1: it uses TLS, but this port does not: use http://, or set server.tls.certificate",
+        ]);
     }
 
     public static TheoryData<string, string> BadCertificates => new()
@@ -120,7 +124,7 @@ public sealed class ClientTlsTests
         }
 
         rig.Node.Requests.ShouldBe(0);
-        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "it is logged");
+        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "the refusal is logged");
         rig.Log.Shown.ShouldHaveSingleItem().ShouldStartWith($"Warning: closed a connection from 127.0.0.1: {reason}");
     }
 
@@ -135,12 +139,12 @@ public sealed class ClientTlsTests
             await Should.ThrowAsync<HttpRequestException>(() => client.CallAsync(ServerRig.Put, s_put));
         }
 
-        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "it is logged");
+        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "the refusal is logged");
         rig.Log.Shown.ShouldHaveSingleItem().ShouldNotContain("\n");
     }
 
     [Fact]
-    public async Task Plain_clients_are_served_too_while_a_cluster_changes_to_TLS()
+    public async Task Plaintext_clients_are_still_served_while_a_cluster_migrates_to_TLS()
     {
         await using var rig = await TlsServerRig.OpenAsync(allowsPlain: true);
         using var secured = rig.Grpc();
@@ -193,18 +197,18 @@ public sealed class ClientTlsTests
             (await ShownAsync(rig)).ShouldBe("CN=n1-renewed");
         }
 
-        rig.Log.Lines.Count(line => line.StartsWith("Error: the certificate files for clients have changed, but cannot be used", StringComparison.Ordinal)).ShouldBe(1);
+        const string Expected = "Error: the certificate files for clients have changed, but cannot be used";
+        rig.Log.Lines.Count(line => line.StartsWith(Expected, StringComparison.Ordinal)).ShouldBe(1);
     }
 
     [Fact]
-    public async Task A_missing_file_stops_the_start()
+    public async Task A_missing_certificate_file_fails_startup()
     {
         var options = new ServerOptions { Tls = new() { Certificate = "no.crt" } };
         var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), "127.0.0.1:0", server: options));
         error.Message.ShouldStartWith("server.tls.certificate cannot be read from \"no.crt\": ");
     }
 
-    /// <summary>The subject of the server's current certificate.</summary>
     private static async Task<string?> ShownAsync(TlsServerRig rig)
     {
         using var client = new TcpClient();

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server.Tests.Listening;
 
-/// <summary>Opens endless silent connections, which close only through <see cref="OpenConnection.Close"/>.</summary>
+/// <summary>A listener that always has another silent connection ready.</summary>
 internal sealed class ConnectionFlood : IConnectionListenerFactory, IConnectionListener
 {
     private const int Most = 1000;

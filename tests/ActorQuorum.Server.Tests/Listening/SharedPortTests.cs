@@ -50,8 +50,9 @@ public sealed class SharedPortTests
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = await ConnectAsync(rig);
-        await client.GetStream().WriteAsync("POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500\r\n\r\n{\"key\":"u8.ToArray());
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > 0, "it is being read");
+        await client.GetStream().WriteAsync(
+            "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500\r\n\r\n{\"key\":"u8.ToArray());
+        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > 0, "the body is being read");
         client.Dispose();
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "its memory is returned");
         rig.Node.Requests.ShouldBe(0);
@@ -66,7 +67,7 @@ public sealed class SharedPortTests
         await half.GetStream().WriteAsync("PRI * HT"u8.ToArray());
         (await ReadToEndAsync(silent)).ShouldBe("");
         (await ReadToEndAsync(half)).ShouldBe("");
-        await Eventually.ShouldBeAsync(() => port.Port.Connections == 0, "they no longer count");
+        await Eventually.ShouldBeAsync(() => port.Port.Connections == 0, "both connections are released");
     }
 
     [Fact]
@@ -74,7 +75,7 @@ public sealed class SharedPortTests
     {
         await using var port = await RawPort.OpenAsync(maxConnections: 10, timeout: s_longEnough);
         (await port.ConnectAsync()).Dispose();
-        await Eventually.ShouldBeAsync(() => port.Accepted == 1 && port.Port.Connections == 0, "it no longer counts");
+        await Eventually.ShouldBeAsync(() => port.Accepted == 1 && port.Port.Connections == 0, "the connection is released");
     }
 
     [Theory]
@@ -120,9 +121,9 @@ public sealed class SharedPortTests
         await using var rig = await ServerRig.OpenAsync(new LimitOptions { PendingRequests = 3 });
         (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
         using var oldest = await ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 2, "it is accepted");
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 2, "the connection is accepted");
         using var newest = await ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 3, "it is accepted");
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 3, "the connection is accepted");
 
         using var json = new JsonClient(rig.Server.Address);
         (await json.GetAsync("/version")).Status.ShouldBe(200);
@@ -138,7 +139,8 @@ public sealed class SharedPortTests
     [InlineData(8192, 1024, 768)]
     [InlineData(8192, 300, 75)]
     [InlineData(100, 1024, 100)]
-    public void The_limit_for_clients_leaves_open_files_for_the_log(int configured, int files, int connections) => ConnectionLimit.Of(configured, files).ShouldBe(connections);
+    public void The_connection_limit_leaves_file_descriptors_for_the_log(int configured, int files, int connections) =>
+        ConnectionLimit.Of(configured, files).ShouldBe(connections);
 
     [Theory]
     [InlineData("Max open files            1024                 524288               files     ", 1024)]
@@ -148,11 +150,11 @@ public sealed class SharedPortTests
         ConnectionLimit.ReadOpenFiles(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
 
     [Fact]
-    public async Task A_stop_closes_silent_connections()
+    public async Task Stopping_closes_silent_connections()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var silent = await ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "it is accepted");
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "the connection is accepted");
         await rig.Server.StopAsync().WaitAsync(s_longEnough);
         (await ReadToEndAsync(silent)).ShouldBe("");
     }
@@ -208,10 +210,11 @@ public sealed class SharedPortTests
 
     [Fact]
     [Trait("Issue", "15.8")]
-    public async Task A_connection_is_accepted_only_when_an_old_one_is_closed()
+    public async Task At_the_limit_a_connection_is_accepted_only_after_another_closes()
     {
         var flood = new ConnectionFlood();
-        using var port = new SharedPort(flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_longEnough, TimeProvider.System);
+        using var port = new SharedPort(
+            flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_longEnough, TimeProvider.System);
         await using var http2 = await port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         var most = flood.Accepted.Count;
         most.ShouldBeInRange(6, 10);
@@ -236,7 +239,8 @@ public sealed class SharedPortTests
         public static async Task<RawPort> OpenAsync(int maxConnections, TimeSpan timeout)
         {
             var raw = new RawPort { Port = null! };
-            raw.Port = new SharedPort(raw, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections, timeout, TimeProvider.System);
+            raw.Port = new SharedPort(
+                raw, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections, timeout, TimeProvider.System);
             raw.Http2 = await raw.Port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
             raw.Http1 = await raw.Port.BindAsync(new Http1EndPoint());
             return raw;

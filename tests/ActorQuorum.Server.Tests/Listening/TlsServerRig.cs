@@ -50,8 +50,7 @@ internal sealed class TlsServerRig : IAsyncDisposable
         File.WriteAllText(Certificate, $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
     }
 
-    /// <summary>The settings of a client that trusts the authority.</summary>
-    /// <param name="own">The client's certificate, or null.</param>
+    /// <summary>Options for a client that trusts the rig's certificate authority.</summary>
     public SslClientAuthenticationOptions Trust(X509Certificate2? own = null) => new()
     {
         CertificateChainPolicy = CertificateFile.CreatePolicy([Authority.Certificate]),

@@ -21,7 +21,8 @@ public sealed class MetricsPageTests
         var page = await client.GetAsync("/metrics");
         (page.Status, page.ContentType).ShouldBe((200, "text/plain; version=0.0.4; charset=utf-8"));
         var lines = page.Body.Split('\n');
-        lines.Where(line => line.StartsWith("actorquorum_server_requests_total", StringComparison.Ordinal)).Order(StringComparer.Ordinal).ShouldBe(
+        var counters = lines.Where(line => line.StartsWith("actorquorum_server_requests_total", StringComparison.Ordinal));
+        counters.Order(StringComparer.Ordinal).ShouldBe(
         [
             """actorquorum_server_requests_total{api="grpc",method="/etcdserverpb.KV/Put",code="InvalidArgument"} 1""",
             """actorquorum_server_requests_total{api="grpc",method="/etcdserverpb.KV/Put",code="OK"} 3""",
@@ -45,8 +46,7 @@ public sealed class MetricsPageTests
     }
 
     /// <summary>
-    /// The rules of Prometheus: HELP and TYPE come first, the lines of a metric are adjacent, no series is repeated, and buckets are
-    /// ascending.
+    /// Prometheus requires that HELP and TYPE come first, that a metric's lines are adjacent, and that no series repeats.
     /// </summary>
     [Fact]
     public async Task The_page_is_well_formed()

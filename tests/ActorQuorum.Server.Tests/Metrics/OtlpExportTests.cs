@@ -22,7 +22,9 @@ public sealed class OtlpExportTests
         var (head, body) = await collector.Received.WaitAsync(TimeSpan.FromSeconds(30));
         head.ShouldStartWith("POST /v1/metrics HTTP/1.1\r\n");
         head.ShouldContain("Content-Type: application/x-protobuf", Case.Insensitive);
-        foreach (var sent in new[] { "service.name", "actorquorum", "service.instance.id", "n1", "actorquorum.server.requests", "/etcdserverpb.KV/Put" })
+        string[] expected =
+            ["service.name", "actorquorum", "service.instance.id", "n1", "actorquorum.server.requests", "/etcdserverpb.KV/Put"];
+        foreach (var sent in expected)
         {
             body.ShouldContain(sent);
         }
@@ -31,7 +33,7 @@ public sealed class OtlpExportTests
     }
 
     [Fact]
-    public async Task A_stopped_collector_delays_nothing()
+    public async Task An_unreachable_collector_delays_neither_calls_nor_shutdown()
     {
         using var closed = new Collector();
         var endpoint = closed.Endpoint;
@@ -43,13 +45,15 @@ public sealed class OtlpExportTests
     }
 
     private static Task<EtcdServer> StartAsync(Uri endpoint) => ServerRig.StartAsync(
-        new FakeNode(), "127.0.0.1:0", metrics: new MetricsOptions { Otlp = new OtlpOptions { Endpoint = endpoint, Interval = TimeSpan.FromSeconds(1) } });
+        new FakeNode(), "127.0.0.1:0",
+        metrics: new MetricsOptions { Otlp = new OtlpOptions { Endpoint = endpoint, Interval = TimeSpan.FromSeconds(1) } });
 
-    /// <summary>Answers all requests with 200, and returns the first one that contains a method of the node.</summary>
+    /// <summary>Responds to every request with 200, and captures the first request that mentions KV/Put.</summary>
     private sealed class Collector : IDisposable
     {
         private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-        private readonly TaskCompletionSource<(string Head, string Body)> _received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<(string Head, string Body)> _received =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Collector()
         {
@@ -83,7 +87,7 @@ public sealed class OtlpExportTests
             }
         }
 
-        /// <summary>Decoded as Latin-1, so that texts within protobuf messages can be found.</summary>
+        /// <summary>Decodes the request as Latin-1, so that tests can search the protobuf body for strings.</summary>
         private static async Task<(string Head, string Body)> ReadAsync(NetworkStream stream)
         {
             const string Length = "Content-Length: ";
@@ -96,7 +100,8 @@ public sealed class OtlpExportTests
                 {
                     var head = text[..(end + 4)];
                     var at = head.IndexOf(Length, StringComparison.OrdinalIgnoreCase) + Length.Length;
-                    var length = int.Parse(head[at..head.IndexOf("\r\n", at, StringComparison.Ordinal)], System.Globalization.CultureInfo.InvariantCulture);
+                    var length = int.Parse(
+                        head[at..head.IndexOf("\r\n", at, StringComparison.Ordinal)], System.Globalization.CultureInfo.InvariantCulture);
                     if (text.Length - head.Length >= length) return (head, text[head.Length..]);
                 }
 

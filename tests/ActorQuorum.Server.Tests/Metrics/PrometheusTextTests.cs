@@ -19,11 +19,13 @@ public sealed class PrometheusTextTests
 
     [Fact]
     public void The_name_of_a_gauge_contains_its_unit() =>
-        PrometheusText.Write([Family("a.size", "By", MetricKind.Gauge, [], Series(-1.5))]).ShouldEndWith("# TYPE a_size_bytes gauge\na_size_bytes -1.5\n");
+        PrometheusText.Write([Family("a.size", "By", MetricKind.Gauge, [], Series(-1.5))])
+            .ShouldEndWith("# TYPE a_size_bytes gauge\na_size_bytes -1.5\n");
 
     [Fact]
     public void Labels_are_escaped() =>
-        PrometheusText.Write([Family("g", "", MetricKind.Gauge, [], Series(1, ("l", "a\"b\\c\nd")))]).ShouldEndWith("g{l=\"a\\\"b\\\\c\\nd\"} 1\n");
+        PrometheusText.Write([Family("g", "", MetricKind.Gauge, [], Series(1, ("l", "a\"b\\c\nd")))])
+            .ShouldEndWith("g{l=\"a\\\"b\\\\c\\nd\"} 1\n");
 
     [Fact]
     public void Buckets_are_cumulative_and_end_with_infinity() =>
@@ -42,12 +44,13 @@ public sealed class PrometheusTextTests
             """.ReplaceLineEndings("\n"));
 
     [Fact]
-    public void Numbers_have_the_format_of_Prometheus() =>
+    public void Numbers_use_the_Prometheus_format() =>
         new[] { 1e21, 0.1, double.NaN, double.NegativeInfinity, 123_456_789_012 }
             .Select(value => PrometheusText.Write([Family("g", "", MetricKind.Gauge, [], Series(value))]).Split('\n')[2])
             .ShouldBe(["g 1E+21", "g 0.1", "g NaN", "g -Inf", "g 123456789012"]);
 
-    private static MetricFamilySnapshot Family(string name, string unit, MetricKind kind, double[] bounds, params MetricSeriesSnapshot[] series) =>
+    private static MetricFamilySnapshot Family(
+        string name, string unit, MetricKind kind, double[] bounds, params MetricSeriesSnapshot[] series) =>
         new(name, unit, "Says \\ what.\nTwice.", kind, bounds, series);
 
     private static MetricSeriesSnapshot Series(double value, params (string Key, object Value)[] tags) =>

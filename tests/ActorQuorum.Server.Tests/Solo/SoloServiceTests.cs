@@ -13,7 +13,7 @@ public sealed class SoloServiceTests
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo", "solo")]
     [InlineData("/actorquorum.v1.Solo/Reset", "reset")]
-    public async Task The_answer_has_the_new_cluster_of_the_node(string path, string done)
+    public async Task The_response_contains_the_new_cluster_id(string path, string done)
     {
         var node = new SoloNode();
         await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
@@ -37,7 +37,8 @@ public sealed class SoloServiceTests
 
         var answer = await client.CallAsync("/actorquorum.v1.Solo/Reset", new SoloRequest { ClusterId = cluster, MemberId = member });
 
-        (answer.Code, answer.Message!.Contains("this node is n1 (member a1) of cluster fedcba9876543210", StringComparison.Ordinal)).ShouldBe((9, true), answer.Message);
+        (answer.Code, answer.Message!.Contains("this node is n1 (member a1) of cluster fedcba9876543210", StringComparison.Ordinal))
+            .ShouldBe((9, true), answer.Message);
         node.Done.ShouldBeEmpty();
     }
 
@@ -45,7 +46,8 @@ public sealed class SoloServiceTests
     public async Task A_node_without_this_feature_returns_an_error()
     {
         await using var rig = await ServerRig.OpenAsync();
-        (await rig.Client.CallAsync("/actorquorum.v1.Solo/MakeSolo", new SoloRequest { ClusterId = Cluster, MemberId = Member })).Code.ShouldBe(12);
+        (await rig.Client.CallAsync("/actorquorum.v1.Solo/MakeSolo", new SoloRequest { ClusterId = Cluster, MemberId = Member }))
+            .Code.ShouldBe(12);
     }
 
     public static TheoryData<Exception, int> Failures => new()
@@ -58,7 +60,7 @@ public sealed class SoloServiceTests
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public async Task The_error_has_the_reason_of_the_node(Exception failure, int code)
+    public async Task The_error_contains_the_reason_given_by_the_node(Exception failure, int code)
     {
         await using var server = await ServerRig.StartAsync(new SoloNode { Failure = failure }, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
@@ -68,7 +70,7 @@ public sealed class SoloServiceTests
         (answer.Code, answer.Message).ShouldBe((code, $"actorquorum: {failure.Message}"));
     }
 
-    /// <summary>A node that only records the new cluster.</summary>
+    /// <summary>A fake that records each operation, and then reports a new cluster id.</summary>
     private sealed class SoloNode : IQuorumNode, ISoloNode
     {
         private readonly FakeNode _node = new();
@@ -84,7 +86,8 @@ public sealed class SoloServiceTests
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
             _node.ProposeAsync(command, cancellationToken);
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
+        public Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
             _node.QueryAsync(query, consistency, cancellationToken);
 
         public Task SoloAsync(CancellationToken cancellationToken = default) => DoAsync("solo");

@@ -45,7 +45,7 @@ public sealed class WatchStreamTests : IDisposable
     }
 
     [Fact]
-    public async Task A_slow_client_holds_back_reading_and_loses_its_watch_to_a_compaction()
+    public async Task Nothing_is_read_ahead_for_a_slow_client_so_a_compaction_cancels_its_watch()
     {
         _store.Watches.KeptBytes = 0;
         await CreateAsync(new() { Key = Text("a") });
@@ -65,7 +65,7 @@ public sealed class WatchStreamTests : IDisposable
     }
 
     [Fact]
-    public async Task A_slow_client_is_sent_little_at_a_time()
+    public async Task A_slow_client_is_sent_small_batches()
     {
         await CreateAsync(new() { Key = Text("a"), StartRevision = 2 });
         _client.IsBlocked = true;
@@ -81,13 +81,13 @@ public sealed class WatchStreamTests : IDisposable
         await CreateAsync(new() { Key = Text("a"), PrevKv = true });
         _memory.TryTake(700_000).ShouldBeTrue();
         Put("a", new string('x', 100_000));
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "it waits");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for memory");
         _client.Waiting.ShouldBe(0);
 
         _memory.Return(700_000);
         _time.Advance(TimeSpan.FromSeconds(1));
         (await _client.NextAsync()).SizeBytes.ShouldBeInRange(100_000, 110_000);
-        await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read it");
+        await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read the event");
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class WatchStreamTests : IDisposable
         await CreateAsync(new() { Key = Text("a") });
         _memory.TryTake(700_000).ShouldBeTrue();
         var value = PutAndForget("a", 100_000);
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "it waits");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for memory");
         Put("a");
         for (var i = 0; i < 3000; i++) Put("b");
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
@@ -109,7 +109,7 @@ public sealed class WatchStreamTests : IDisposable
     }
 
     [Fact]
-    public async Task A_stream_sends_what_it_has_before_it_waits_for_memory()
+    public async Task A_stream_flushes_before_it_waits_for_memory()
     {
         await CreateAsync(new() { Key = Text("a") });
         await CreateAsync(new() { Key = Text("a") });
@@ -131,31 +131,32 @@ public sealed class WatchStreamTests : IDisposable
         const int Pieces = 7;
         for (var flushes = 2; flushes < 2 + Pieces; flushes++)
         {
-            await Eventually.ShouldBeAsync(() => _body.Flushes == flushes && _time.Waiting.Count == 1, "it waits for the client");
+            await Eventually.ShouldBeAsync(() => _body.Flushes == flushes && _time.Waiting.Count == 1, "the sender waits for the client");
             _time.Advance(SlowClients.Timeout - TimeSpan.FromSeconds(1));
             _body.Read();
         }
 
-        await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read it");
+        await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read the event");
         _sending.IsCompleted.ShouldBeFalse();
     }
 
     [Fact]
-    public async Task A_client_that_stops_reading_large_events_is_cut_off()
+    public async Task A_client_that_stops_reading_large_events_is_disconnected()
     {
         await CreateAsync(new() { Key = Text("a") });
         await Eventually.ShouldBeAsync(() => _body.Flushes == 1, "the first answer is sent");
         _body.IsSlow = true;
         Put("a", new string('x', 100_000));
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "it waits for the client");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for the client");
         _time.Advance(SlowClients.Timeout);
-        (await Should.ThrowAsync<StalledClientException>(() => _sending.InTime())).Message.ShouldBe("it read less than 32 KiB of events in 10 s");
+        (await Should.ThrowAsync<StalledClientException>(() => _sending.InTime()))
+            .Message.ShouldBe("it read less than 32 KiB of events in 10 s");
         _output.Dispose();
         _memory.TakenBytes.ShouldBe(0);
     }
 
     [Fact]
-    public async Task Watches_need_memory_until_they_end()
+    public async Task Watches_hold_memory_until_they_are_closed()
     {
         var large = new string('x', 1000);
         await CreateAsync(new() { Key = Text(large), WatchId = 5 });
@@ -176,7 +177,8 @@ public sealed class WatchStreamTests : IDisposable
     {
         await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b"), Fragment = true });
         var txn = new TxnRequest();
-        for (var i = 0; i < 10; i++) txn.Success.Add(new RequestOp { RequestPut = new() { Key = Text($"a{i}"), Value = Text("0123456789") } });
+        for (var i = 0; i < 10; i++)
+            txn.Success.Add(new RequestOp { RequestPut = new() { Key = Text($"a{i}"), Value = Text("0123456789") } });
         _store.Apply(1, Command.Encode(CommandKind.Txn, txn));
         _store.Announce();
         var answers = new List<WatchAnswer> { await _client.NextAsync() };
@@ -247,7 +249,7 @@ public sealed class WatchStreamTests : IDisposable
         return !version.TryGetTarget(out _);
     }
 
-    /// <summary>The body of a response. A slow client reads it when the test says so.</summary>
+    /// <summary>A response body. In slow mode, each flush blocks until the test calls <see cref="Read"/>.</summary>
     private sealed class Body : PipeWriter
     {
         private TaskCompletionSource<FlushResult>? _reading;
@@ -299,7 +301,7 @@ public sealed class WatchStreamTests : IDisposable
 
         public Task WriteAsync(WatchAnswer message)
         {
-            // The test can block the next write as soon as it has this message.
+            // Read the field first, because the test may block the next write as soon as it receives this message.
             var blocked = _blocked;
             _answers.Writer.TryWrite(message);
             return blocked?.Task ?? Task.CompletedTask;

@@ -1,4 +1,4 @@
-// Actions of an operator. Each one asks for confirmation. docs/reference/security.md lists the required permissions.
+// Operator actions. Each asks for confirmation. docs/reference/security.md lists the required permissions.
 import {ApiError, call, fromBase64, stream} from './api.js';
 import {confirm, element} from './dom.js';
 import {explain, isDenied} from './errors.js';
@@ -7,7 +7,8 @@ import {explain, isDenied} from './errors.js';
 export function handOver(member, leader, isHere) {
   const name = nameOf(member);
   if (!isHere) {
-    return confirm(`Make ${name} the leader?`, `Only the leader can hand over its leadership. Open the page of ${nameOf(leader)}, and repeat this there.`, {
+    const text = `Only the leader can hand over its leadership. Open the page of ${nameOf(leader)}, and try again there.`;
+    return confirm(`Make ${name} the leader?`, text, {
       label: leader.client ? `Open the page of ${nameOf(leader)}` : 'Close',
       run: () => leader.client && location.assign(pageOf(leader)),
     });
@@ -39,7 +40,9 @@ export function addMember(known) {
     element('pre', null, `aq run -c FILE --join ${known}`),
   ], {
     label: 'Add',
-    run: () => administrate('v3/cluster/member/add', {name: name.value, peerURLs: [`http://${peer.value}`], clientURL: `http://${client.value}`}),
+    run: () => administrate('v3/cluster/member/add', {
+      name: name.value, peerURLs: [`http://${peer.value}`], clientURL: `http://${client.value}`,
+    }),
   });
 }
 
@@ -85,14 +88,16 @@ export const pageOf = member => `${location.protocol}//${member.client}${locatio
 
 const administrate = (path, body) => inPlainWords(() => call(path, body));
 
-/** Explains errors. Some refusals only make sense on a command line. */
+/** Rewords errors for the page, because some server messages are written for the command line. */
 async function inPlainWords(run) {
   try {
     return await run();
   } catch (error) {
     if (isDenied(error) && error.message.startsWith('while there are no users'))
-      throw new ApiError('Without users, this works only on the machine of the node. Open this page there, or enable authentication.', error.code);
-    if (isDenied(error) && error.message === 'permission denied') throw new ApiError('Only a user with the role root can do this.', error.code);
+      throw new ApiError(
+        'Without users, this works only on the machine of the node. Open this page there, or enable authentication.', error.code);
+    if (isDenied(error) && error.message === 'permission denied')
+      throw new ApiError('Only a user with the role root can do this.', error.code);
     throw explain(error);
   }
 }

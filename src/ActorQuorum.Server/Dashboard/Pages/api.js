@@ -3,10 +3,10 @@ import {confirm, element} from './dom.js';
 
 const tokenName = 'actorquorum.token';
 const userName = 'actorquorum.user';
-/** The code of an error if nobody is logged in. */
+/** gRPC's UNAUTHENTICATED status code. */
 export const unauthenticated = 16;
 
-/** The code of etcd for a call without a user. */
+/** The status code that etcd returns for a call without a user. */
 export const userMissing = 3;
 const lost = 'The node does not answer. It may have stopped, or the network is interrupted.';
 
@@ -19,7 +19,10 @@ export class ApiError extends Error {
   }
 }
 
-/** Posts a JSON body and returns the answer: call('v3/kv/range', {key: toBase64('a')}). 64-bit numbers are strings; zero and false are left out. */
+/**
+ * Posts a JSON body and returns the response: call('v3/kv/range', {key: toBase64('a')}). 64-bit numbers are strings. Fields that are
+ * zero or false are omitted.
+ */
 export async function call(path, body, signal) {
   return await withUser(async () => {
     const response = await post(path, body, signal);
@@ -28,8 +31,8 @@ export async function call(path, body, signal) {
 }
 
 /**
- * Reads a stream with one JSON document per line. Returns at its end, or when the signal is aborted.
- * @param onDocument Gets each `result`. If it returns a promise, the next document waits for it.
+ * Reads a stream with one JSON document per line, until the stream ends or the signal is aborted.
+ * @param onDocument Called with each `result`. If it returns a promise, that is awaited before the next document.
  */
 export async function stream(path, body, onDocument, signal) {
   try {
@@ -50,14 +53,12 @@ export async function stream(path, body, onDocument, signal) {
 /** The name of the user who is logged in, or null. */
 export const user = () => sessionStorage.getItem(userName);
 
-/** Forgets the user, and reloads the page. */
 export function logOut() {
   sessionStorage.removeItem(tokenName);
   sessionStorage.removeItem(userName);
   location.reload();
 }
 
-/** Encodes a string or bytes, as the API needs them. */
 export function toBase64(value) {
   const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
   let binary = '';
@@ -65,7 +66,7 @@ export function toBase64(value) {
   return btoa(binary);
 }
 
-/** Decodes the bytes of an answer. A missing field is empty. */
+/** A missing field decodes to an empty array. */
 export function fromBase64(text) {
   return Uint8Array.from(atob(text ?? ''), character => character.charCodeAt(0));
 }
@@ -91,8 +92,8 @@ async function post(path, body, signal) {
     throw new ApiError(lost, 0);
   }
 
-  // A program that protects the page with its own login sends the browser there.
-  if (response.type === 'opaqueredirect') throw new ApiError('Your login has ended. Reload this page.', userMissing);
+  // A host application with its own authentication redirects to its login page.
+  if (response.type === 'opaqueredirect') throw new ApiError('Your session has expired. Reload this page.', userMissing);
   return response;
 }
 
@@ -140,12 +141,12 @@ async function withUser(run) {
     } catch (error) {
       if (!(error instanceof ApiError && needsLogin(error, token))) throw error;
       const isNew = sessionStorage.getItem(tokenName) !== token;
-      if (!isNew && !await logIn()) throw new ApiError('This cluster has users.', unauthenticated);
+      if (!isNew && !await logIn()) throw new ApiError('This cluster requires a login.', unauthenticated);
     }
   }
 }
 
-/** etcd has three errors for a user who must log in: without a token, with an invalid one, and after a change of the users. */
+/** etcd has three errors that require a login: the token is missing, is invalid, or predates a change to the users. */
 function needsLogin(error, token) {
   return error.code === unauthenticated
     || error.message === 'revision of auth store is old'
@@ -154,10 +155,9 @@ function needsLogin(error, token) {
 
 let login = null;
 
-/** Whether a call waits until somebody has logged in. */
 export const isLoggingIn = () => login !== null;
 
-/** Shows one dialog for all calls that wait for it. */
+/** Concurrent calls share one login dialog. */
 function logIn() {
   return login ??= askForUser().finally(() => login = null);
 }
@@ -166,7 +166,7 @@ function askForUser() {
   const name = element('input', {name: 'username', autocomplete: 'username', required: true, autofocus: true, value: user() ?? ''});
   const password = element('input', {name: 'password', type: 'password', autocomplete: 'current-password', required: true});
   return confirm('Log in', [
-    element('p', null, 'This cluster has users.'),
+    element('p', null, 'This cluster requires a login.'),
     element('label', null, 'Name', name),
     element('label', null, 'Password', password),
   ], {

@@ -1,4 +1,4 @@
-// Shows the page that the address names: #/keys?prefix=a opens keys/keys.js with these parameters.
+// Routes by the URL fragment: #/keys?prefix=a opens keys/keys.js with the parameter prefix=a.
 import {logOut, user} from './api.js';
 import {element, fill} from './dom.js';
 
@@ -18,7 +18,7 @@ export function go(route, parameters) {
   location.hash = hashOf(route, parameters);
 }
 
-/** Changes the parameters in the address, but leaves the page as it is. */
+/** Updates the parameters in the URL without reloading the page. */
 export function keepAddress(parameters) {
   history.replaceState(null, '', hashOf(read().route, parameters));
 }

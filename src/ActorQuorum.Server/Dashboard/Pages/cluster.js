@@ -12,7 +12,9 @@ const moods = {HEALTH_GOOD: 'good', HEALTH_IMPAIRED: 'warn', HEALTH_BAD: 'bad'};
 
 /** Shows the cluster in `root`. Returns a function that closes it. */
 export function open(root) {
-  const parts = {health: part('health'), numbers: part('numbers'), members: part('card'), elections: part('card'), actions: part('toolbar')};
+  const parts = {
+    health: part('health'), numbers: part('numbers'), members: part('card'), elections: part('card'), actions: part('toolbar'),
+  };
   const rates = [];
   let overview = null;
   let stop = null;
@@ -67,7 +69,7 @@ export function open(root) {
   };
 }
 
-/** Reads the node's stream. It has about one document a second, and stays open without an error if the node's machine dies. */
+/** Reads about one overview per second. A timeout is needed, because the stream does not fail if the node's machine dies. */
 async function readOverviews(onOverview, signal) {
   const silence = new AbortController();
   let timer = 0;
@@ -121,15 +123,18 @@ function lostOf(error, overview) {
   return [
     headline('bad', isRefused ? 'The node refuses this page' : 'This node does not answer'),
     element('p', null, error.message),
-    !isRefused && overview && element('p', {class: 'muted'}, 'The page reconnects automatically. Until then, all values below are out of date. Pages of other nodes: ',
-      (overview.members ?? []).filter(member => member.id !== overview.node && member.client).map((member, i) => [i > 0 && ', ', linkTo(member)])),
+    !isRefused && overview && element('p', {class: 'muted'},
+      'The page reconnects automatically. Until then, all values below are out of date. Pages of other nodes: ',
+      (overview.members ?? []).filter(member => member.id !== overview.node && member.client)
+        .map((member, i) => [i > 0 && ', ', linkTo(member)])),
   ];
 }
 
 function numbersOf(overview, rates) {
   const leader = (overview.members ?? []).find(member => member.id === overview.leader);
   return [
-    number('Leader', leader ? nameOf(leader) : 'none', `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
+    number('Leader', leader ? nameOf(leader) : 'none',
+      `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
     number('Requests', 'requests_per_second' in overview ? `${count(overview.requests_per_second)}/s` : '–', sparkline(rates)),
     number('Write time (p99)', milliseconds(overview.write_p99_ms)),
     number('Revision', count(overview.revision ?? 0)),
@@ -137,7 +142,8 @@ function numbersOf(overview, rates) {
 }
 
 const number = (name, value, detail) =>
-  element('div', {class: 'card'}, element('h2', null, name), element('p', {class: 'value'}, value), detail && element('div', {class: 'muted'}, detail));
+  element('div', {class: 'card'},
+    element('h2', null, name), element('p', {class: 'value'}, value), detail && element('div', {class: 'muted'}, detail));
 
 function sparkline(rates) {
   if (rates.length < 2) return null;
@@ -166,7 +172,7 @@ function rowOf(member, overview) {
   const name = nameOf(member);
   const tag = {leader: 'accent', unreachable: 'bad', silent: 'bad', candidate: 'warn'}[member.role];
 
-  // The members answer at slightly different times, so a busy one always seems to be a little behind.
+  // The members respond at slightly different times, so under load some always appear to lag a little.
   const lag = Number(member.lag ?? 0);
   const isBehind = lag > Math.max(10, overview.requests_per_second ?? 0);
   const cells = member.answers
@@ -178,7 +184,8 @@ function rowOf(member, overview) {
         duration(member.uptime_ms ?? 0),
         member.version,
       ].map((text, i) => element('td', {class: 'number', 'data-label': columns[i]}, text))
-    : [element('td', {colspan: columns.length, class: 'muted'}, member.silent_ms ? `no answer for ${duration(member.silent_ms)}` : 'no answer')];
+    : [element('td', {colspan: columns.length, class: 'muted'},
+      member.silent_ms ? `no answer for ${duration(member.silent_ms)}` : 'no answer')];
   return element('tr', {'data-member': name},
     element('th', {scope: 'row'}, member.id === overview.node ? [name, element('span', {class: 'here'}, ' this node')] : linkTo(member)),
     element('td', null, element('span', {class: `tag ${tag ?? ''}`}, member.role)),
@@ -199,11 +206,13 @@ function electionsOf(overview) {
   const elections = overview.elections ?? [];
   return [
     element('h2', null, 'Elections'),
-    elections.length === 0 ? element('p', {class: 'muted'}, 'None since these nodes were started.') : element('ol', {class: 'elections'}, elections.map(election =>
-      element('li', null,
-        element('span', {class: 'muted'}, `${duration(election.age_ms ?? 0)} ago`),
-        element('span', null, election.leader ? [element('strong', null, election.leader), ' became leader'] : 'Nobody won',
-          election.cause && `: ${election.cause}`, element('span', {class: 'muted'}, ` (term ${election.term})`))))),
+    elections.length === 0
+      ? element('p', {class: 'muted'}, 'None since these nodes were started.')
+      : element('ol', {class: 'elections'}, elections.map(election =>
+        element('li', null,
+          element('span', {class: 'muted'}, `${duration(election.age_ms ?? 0)} ago`),
+          element('span', null, election.leader ? [element('strong', null, election.leader), ' became leader'] : 'Nobody won',
+            election.cause && `: ${election.cause}`, element('span', {class: 'muted'}, ` (term ${election.term})`))))),
   ];
 }
 

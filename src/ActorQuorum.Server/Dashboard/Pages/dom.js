@@ -1,4 +1,4 @@
-// Builds elements. Texts always become text nodes, because names and keys can contain markup.
+// Builds DOM elements. Strings always become text nodes, because names and keys can contain markup.
 
 /**
  * Creates an element: element('button', {class: 'primary', onclick: save}, 'Save').
@@ -7,8 +7,9 @@
  */
 export const element = (tag, attributes, ...children) => build(document.createElement(tag), attributes, children);
 
-/** Creates an element of SVG, with the same parameters. */
-export const svg = (tag, attributes, ...children) => build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+/** Like `element`, but for SVG. */
+export const svg = (tag, attributes, ...children) =>
+  build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
 /** Replaces all children of a node. */
 export function fill(node, ...children) {
@@ -18,8 +19,8 @@ export function fill(node, ...children) {
 }
 
 /**
- * Changes the children of a node to these, but keeps equal elements, so that the focus and selected text stay. Use it for live data.
- * Kept elements keep their old listeners: listen at the node itself instead, and look at event.target.
+ * Updates the children of a node in place, which preserves the focus and the selection. Use it for live data. Reused elements keep
+ * their old listeners, so attach listeners to `node` and check event.target.
  */
 export function patch(node, ...children) {
   const next = document.createDocumentFragment();
@@ -70,11 +71,11 @@ function append(node, children) {
 }
 
 /**
- * Asks before something is done. The dialog stays open while the action runs, and shows its error.
+ * Asks for confirmation, then runs an action. The dialog stays open while the action runs, and shows any error.
  * @param title A question, such as "Delete the key?".
  * @param text A string, a node, or a list of them, for example form fields.
- * @param action {label, run, danger}: the button's text, an async function, and whether the action destroys something.
- * @returns Whether the action was done.
+ * @param action {label, run, danger}: the button's text, an async function, and whether the action is destructive.
+ * @returns Whether the action succeeded.
  */
 export function confirm(title, text, action) {
   const problem = element('p', {class: 'error', role: 'alert', hidden: true});

@@ -1,10 +1,11 @@
-// Says in plain words what a failed call means, and what to do.
+// Translates server errors into messages that explain what happened and what to do.
 import {unauthenticated, userMissing} from './api.js';
 
 const texts = {
   'no leader': 'The cluster has no leader, because too few members can reach each other. Nothing was changed.',
   'request timed out': 'The cluster did not answer in time.',
-  'request timed out, possibly due to previous leader failure': 'No answer came in time. The change can still take effect, so check the result before you repeat it.',
+  'request timed out, possibly due to previous leader failure':
+    'The request timed out. The change may still take effect, so check the result before you try again.',
   'user name is empty': 'Log in to see this.',
   'permission denied': 'You do not have permission to do this.',
   'mvcc: database space exceeded': 'The store is full, or a disk is nearly full. You can still read and delete keys.',
@@ -12,7 +13,7 @@ const texts = {
   'requested lease not found': 'The lease no longer exists.',
 };
 
-/** Puts an error in plain words, and returns it. */
+/** Replaces the error's message with a friendlier one, and returns the error. */
 export function explain(error) {
   error.message = texts[error.message] ?? error.message;
   return error;
@@ -21,7 +22,7 @@ export function explain(error) {
 /** Whether a call failed because of missing permissions. */
 export const isDenied = error => error.code === 7;
 
-/** The seconds until a failed call is repeated. After a refusal for missing permissions or a missing login, this is an hour. */
+/** The retry delay in seconds. It is an hour if the user is not logged in or lacks permission. */
 export const retryAfter = error => isDenied(error) || [userMissing, unauthenticated].includes(error.code) ? 3600 : 3;
 
 /** Whether a revision cannot be read because its history was deleted. */

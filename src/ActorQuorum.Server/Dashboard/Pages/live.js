@@ -7,8 +7,8 @@ const second = 1000;
 const calm = matchMedia('(prefers-reduced-motion: reduce)');
 
 /**
- * Calls `turn` again and again until the signal is aborted.
- * @param turn Gets a signal that also ends when the page is hidden. Returns the seconds until the next turn.
+ * Calls `turn` repeatedly until the signal is aborted.
+ * @param turn Receives a signal that is also aborted when the page is hidden. Returns the seconds until the next call.
  */
 export async function repeat(turn, signal) {
   while (!signal.aborted) {
@@ -31,7 +31,7 @@ export async function repeat(turn, signal) {
 
 /**
  * Watches a range of keys, and calls back with the events of each document.
- * @returns Whether it ended because there are more changes than anyone can read.
+ * @returns Whether the watch was stopped because changes arrive too fast to display.
  */
 export async function watch(range, onEvents, signal) {
   const busy = new AbortController();
@@ -52,12 +52,14 @@ export async function watch(range, onEvents, signal) {
   return busy.signal.aborted;
 }
 
-/** Marks a changed element briefly. */
+/** Briefly highlights a changed element. */
 export function mark(node) {
-  node.animate([{backgroundColor: 'var(--changed)'}, {backgroundColor: 'transparent'}], {duration: 2500, easing: calm.matches ? 'steps(1, end)' : 'ease-in'});
+  node.animate(
+    [{backgroundColor: 'var(--changed)'}, {backgroundColor: 'transparent'}],
+    {duration: 2500, easing: calm.matches ? 'steps(1, end)' : 'ease-in'});
 }
 
-/** Waits, but not longer than until the signal is aborted. */
+/** Waits until the time has elapsed or the signal is aborted. */
 export function pause(milliseconds, signal) {
   return new Promise(resolve => {
     const end = () => {

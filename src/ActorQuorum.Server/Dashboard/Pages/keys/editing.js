@@ -25,16 +25,16 @@ export async function createKey(folder) {
   return isCreated ? key() : null;
 }
 
-/** Deletes a key. */
 export function removeKey(entry) {
   return confirm('Delete the key?', [
     element('p', {class: 'mono'}, nameNodes(entry.key)),
-    element('p', null, 'Programs that use it lose it at once.'),
+    element('p', null, 'The key is deleted immediately, even if programs still use it.'),
   ], {
     label: 'Delete',
     danger: true,
     run: async () => {
-      if (!await deleteKey(entry)) throw new Error('Someone else has changed or deleted this key, so it was not deleted. Close this dialog, and check the key.');
+      if (!await deleteKey(entry))
+        throw new Error('Someone else has changed or deleted this key, so it was not deleted. Close this dialog, and check the key.');
     },
   });
 }
@@ -61,7 +61,7 @@ function valueField(value) {
   };
 }
 
-/** Saves the field. After a conflict, the next attempt replaces the value that the dialog then shows. */
+/** Returns a function that saves the field. After a conflict, the dialog shows the stored value, and saving again overwrites it. */
 function saver(known, keyOfForm, field) {
   let conflict = null;
   return async () => {

@@ -9,9 +9,9 @@ const mostVersions = 100;
 const stepBytes = 2 << 20;
 
 /**
- * A list of earlier versions, which is read when somebody opens it.
- * @param restore Called with the version that somebody wants back.
- * @returns {node, start}: start takes each current version.
+ * Creates the list of earlier versions, which loads when the user expands it.
+ * @param restore Called with the version that the user wants to restore.
+ * @returns {node, start}: call `start` with the current entry whenever the key changes.
  */
 export function historyOf(key, restore, signal) {
   const versions = element('ol', {class: 'versions'});
@@ -24,8 +24,9 @@ export function historyOf(key, restore, signal) {
   return {
     node,
     start(entry) {
-      // While the list is open, the version that was just replaced becomes its first one. A long list closes, so that it does not grow for ever.
-      if (node.open && entry.created === current.created && versions.childElementCount < mostVersions) versions.prepend(versionNode(current));
+      // If the list is open, add the replaced version at the top. Close a long list instead, so that it does not grow forever.
+      if (node.open && entry.created === current.created && versions.childElementCount < mostVersions)
+        versions.prepend(versionNode(current));
       else [last, node.open] = [entry, false];
       current = entry;
       if (last === entry) fill(versions);
@@ -44,7 +45,7 @@ export function historyOf(key, restore, signal) {
     }
   }
 
-  /** Reads some versions. Returns why there are no more, or null if there can be more. */
+  /** Reads a batch of versions. Returns a note if the history ends here, otherwise null. */
   async function readStep() {
     let bytes = 0;
     for (let count = 0; count < stepVersions && bytes < stepBytes; count++) {
@@ -66,7 +67,8 @@ export function historyOf(key, restore, signal) {
   function versionNode(old) {
     const content = element('div', {class: 'content'});
     return element('li', null, element('details', {
-      ontoggle: () => content.hasChildNodes() || fill(content, valueNode(old.value), element('button', {onclick: () => restore(old)}, 'Put this value back')),
+      ontoggle: () => content.hasChildNodes()
+        || fill(content, valueNode(old.value), element('button', {onclick: () => restore(old)}, 'Restore this value')),
     }, element('summary', null, element('span', {class: 'muted'}, `Revision ${old.revision}`), ' ', preview(old.value)), content));
   }
 }

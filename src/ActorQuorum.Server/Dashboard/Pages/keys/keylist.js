@@ -4,7 +4,6 @@ import {mark} from '../live.js';
 import {addressOf, nameNodes} from './names.js';
 import {preview} from './values.js';
 
-/** A number of keys in words. */
 export const keysText = number => number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`;
 
 const goneFor = 1500;
@@ -13,22 +12,26 @@ const goneFor = 1500;
  * Creates the table.
  * @param folder The folder that the rows are in.
  * @param linkOf Returns the address that opens a key.
- * @param open Called with the key that somebody opens.
+ * @param open Called with the key that the user selects.
  */
 export function keyList(folder, linkOf, open) {
   const rows = new Map();
   const body = element('tbody', {onkeydown: moveFocus});
   const table = element('table', {class: 'keylist'},
     element('thead', null, element('tr', null,
-      element('th', {scope: 'col'}, 'Key'), element('th', {scope: 'col'}, 'Value'), element('th', {scope: 'col', class: 'number'}, 'Revision'))),
+      element('th', {scope: 'col'}, 'Key'),
+      element('th', {scope: 'col'}, 'Value'),
+      element('th', {scope: 'col', class: 'number'}, 'Revision'))),
     body);
   let selected = '';
 
-  /** Shows a key with its value. A change is marked, and so is a new key that appears while somebody looks. */
+  /** Adds or updates a row. Changed and newly created keys are highlighted. */
   function put(entry, isNew) {
     const row = rows.get(entry.key) ?? insert(entry);
     if (Number(row.revision) >= Number(entry.revision)) return;
-    fill(row.value, entry.lease && [element('span', {class: 'tag', title: 'It is deleted when its lease ends'}, 'lease'), ' '], preview(entry.value));
+    fill(row.value,
+      entry.lease && [element('span', {class: 'tag', title: 'It is deleted when its lease expires'}, 'lease'), ' '],
+      preview(entry.value));
     fill(row.number, entry.revision);
     if (isNew || row.revision) mark(row.node);
     row.revision = entry.revision;
@@ -56,7 +59,7 @@ export function keyList(folder, linkOf, open) {
     open(key);
   }
 
-  /** Removes a key that was deleted. It is crossed out for a moment, so that it can be seen. */
+  /** Removes a deleted key. The row is struck through briefly, so that the user notices. */
   function remove(key) {
     const row = rows.get(key);
     if (!row) return;

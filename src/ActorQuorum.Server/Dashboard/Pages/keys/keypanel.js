@@ -1,4 +1,4 @@
-// Shows one key: its value, where it comes from, and its history.
+// Shows one key: its value, metadata and history.
 import {element, fill} from '../dom.js';
 import {editKey, removeKey} from './editing.js';
 import {historyOf} from './history.js';
@@ -9,8 +9,8 @@ import {sizeOf, sizeText, valueNode} from './values.js';
 
 /**
  * Shows a key in `panel`.
- * @param close Called when somebody closes it.
- * @returns A function that takes each later state of the key: an entry, or null after a delete.
+ * @param close Called when the user closes the panel.
+ * @returns A function to call when the key changes, with the new entry or with null after a delete.
  */
 export function showKey(panel, key, close, signal) {
   let shown = null;
@@ -25,7 +25,9 @@ export function showKey(panel, key, close, signal) {
       element('button', {class: 'primary', onclick: () => change(editKey(shown))}, 'Edit'),
       element('button', {onclick: () => change(removeKey(shown))}, 'Delete')),
     value, facts, history.node);
-  fill(panel, element('div', {class: 'toolbar title'}, title, element('button', {class: 'push', onclick: close}, 'Close')), note, again, content);
+  fill(panel,
+    element('div', {class: 'toolbar title'}, title, element('button', {class: 'push', onclick: close}, 'Close')),
+    note, again, content);
   title.focus({preventScroll: true});
   load();
   return show;
@@ -59,7 +61,7 @@ export function showKey(panel, key, close, signal) {
       fact('Changed', `revision ${entry.revision}`),
       fact('Created', `revision ${entry.created}`),
       fact('Written', entry.version === 1 ? 'once' : `${entry.version.toLocaleString('en')} times since it was created`),
-      entry.lease && fact('Lease', element('a', {href: `#/leases?lease=${entry.lease}`}, 'deleted when its lease ends')));
+      entry.lease && fact('Lease', element('a', {href: `#/leases?lease=${entry.lease}`}, 'deleted when its lease expires')));
     history.start(entry);
   }
 }

@@ -32,17 +32,21 @@ export function open(root, parameters) {
 
   const folder = foldersOf(prefix).at(-1) ?? '';
   const filter = element('input', {
-    type: 'search', value: keyText(prefix.slice(folder.length)) ?? '', placeholder: 'Begins with …', 'aria-label': 'Show keys that begin with',
+    type: 'search', value: keyText(prefix.slice(folder.length)) ?? '',
+    placeholder: 'Begins with …', 'aria-label': 'Show keys that begin with',
     autocomplete: 'off', spellcheck: 'false', oninput: onFilter,
   });
   const count = element('span', {class: 'muted'});
   const state = element('span', {class: 'tag', role: 'status'});
   const stale = element('p', {class: 'card warning', role: 'status', hidden: true},
-    'This node does not answer, or has no contact with a majority of the cluster. You see the last known state, and nothing can be changed.');
+    'This node is not responding, or has no contact with a majority of the cluster. '
+    + 'You see the last known state, and nothing can be changed.');
   const problem = element('div', {class: 'card content', role: 'alert', hidden: true});
   const pages = element('p', {class: 'toolbar pages'});
   const list = keyList(folder, linkOf, select);
-  const panel = element('section', {class: 'card key', 'aria-label': 'Selected key', hidden: true, onkeydown: event => event.key === 'Escape' && close()});
+  const panel = element('section', {
+    class: 'card key', 'aria-label': 'Selected key', hidden: true, onkeydown: event => event.key === 'Escape' && close(),
+  });
 
   fill(root,
     element('div', {class: 'toolbar'},
@@ -105,7 +109,7 @@ export function open(root, parameters) {
     }
   }
 
-  /** Shows changes as they happen. Returns whether there are too many. */
+  /** Shows changes as they happen. Returns true if it stopped because they arrive too fast. */
   async function follow(range, signal) {
     const changedFolders = new Set();
     let counting = null;
@@ -186,7 +190,7 @@ export function open(root, parameters) {
   }
 }
 
-/** Links to the folders above the shown keys. */
+/** The breadcrumb links to the parent folders. */
 function trailOf(folder) {
   const folders = foldersOf(folder);
   return element('nav', {class: 'trail', 'aria-label': 'Folders'},

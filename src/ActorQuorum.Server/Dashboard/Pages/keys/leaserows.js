@@ -7,7 +7,7 @@ import {preview} from './values.js';
 
 const shownKeys = 3;
 
-/** A lock or an election: its holder, who waits, and when it is free if the holder dies. */
+/** The row for a lock or an election: the holder, the waiters, and the time until the holder's lease expires. */
 export function lockRow(lock, onChange) {
   const [holder, since, waiting, left] = [cell('Held by'), cell('Since'), cell('Waiting'), timeLeft()];
   let shown = null;
@@ -50,7 +50,7 @@ export function leaseRow(lease, isSelected, onChange) {
   };
 }
 
-/** A client of a lock. Elections and some locks store the name of the client. */
+/** Describes a holder or waiter. Elections and some locks store the client's name as the value. */
 function holderOf(client) {
   if (!client.lease) {
     return ['Nobody. The key ', keyLink(client.key), ' blocks this lock. It has no lease, so it stays until you delete it.'];
@@ -65,7 +65,9 @@ function waitingNodes(lock, isOpen) {
   if (number === 0) return element('span', {class: 'muted'}, 'nobody');
   const clients = lock.clients.slice(1);
   return element('details', {open: isOpen}, element('summary', null, number.toLocaleString('en')),
-    element('ol', {class: 'waiting'}, clients.map(client => element('li', null, holderOf(client))), number > clients.length && element('li', null, '…')));
+    element('ol', {class: 'waiting'},
+      clients.map(client => element('li', null, holderOf(client))),
+      number > clients.length && element('li', null, '…')));
 }
 
 function keyLinks(keys) {
@@ -82,7 +84,7 @@ const keyLink = key => element('a', {href: addressOf('keys', {prefix: foldersOf(
 /** A cell. Phones show its title beside it. */
 const cell = (title, ...content) => element('td', {'data-title': title}, element('div', null, content));
 
-/** A cell with a bar and the seconds until a lease ends, unless its client renews it. */
+/** A cell with a progress bar and the time until the lease expires. */
 function timeLeft() {
   const [bar, text] = [element('span', {class: 'bar'}), element('span')];
   return {
@@ -103,7 +105,7 @@ function durationText(seconds) {
 
 function revokeLease(lease) {
   return confirm('Revoke the lease?', [
-    element('p', null, lease.keys.length === 0 ? 'It has no keys.' : 'Its keys are deleted at once:'),
+    element('p', null, lease.keys.length === 0 ? 'It has no keys.' : 'Its keys are deleted immediately:'),
     lease.keys.length > 0 && element('div', null, keyLinks(lease.keys)),
   ], {label: 'Revoke the lease', danger: true, run: () => ask('v3/lease/revoke', {ID: lease.id})});
 }
@@ -111,8 +113,10 @@ function revokeLease(lease) {
 function revokeLock(lock) {
   const others = lock.lease.keys.length - 1;
   return confirm('Revoke the lock?', [
-    element('p', null, element('strong', null, nameNodes(lock.name)), lock.count > 1 ? ' then goes to the next client that waits.' : ' is then free.'),
+    element('p', null, element('strong', null, nameNodes(lock.name)),
+      lock.count > 1 ? ' then goes to the next client that waits.' : ' is then free.'),
     element('p', null, 'The holder does not notice this immediately. For a few seconds, two programs can work at the same time.'),
-    others > 0 && element('p', null, `This ends the holder's lease, which has ${others.toLocaleString('en')} more ${others === 1 ? 'key' : 'keys'}. All are deleted.`),
+    others > 0 && element('p', null,
+      `This revokes the holder's lease, and also deletes its ${others.toLocaleString('en')} other ${others === 1 ? 'key' : 'keys'}.`),
   ], {label: 'Revoke the lock', danger: true, run: () => ask('v3/lease/revoke', {ID: lock.lease.id})});
 }

@@ -1,4 +1,4 @@
-// Shows who holds locks and who waits for them, and the leases with the time that is left.
+// Shows locks with their holders and waiters, and leases with their remaining time.
 import {element, fill} from '../dom.js';
 import {isDenied, retryAfter} from '../errors.js';
 import {leaseRow, lockRow} from './leaserows.js';
@@ -46,7 +46,8 @@ export function open(root, parameters) {
       problem.hidden = true;
       locks.say(known.locks.length === 0 && 'Nobody holds or waits for a lock. To take one, run: aq lock NAME -- COMMAND');
       leases.say(found.count === 0 ? 'There are no leases.'
-        : found.isPart && `These are the first ${found.leases.length} of ${found.count.toLocaleString('en')} leases. Locks of other leases are not shown.`);
+        : found.isPart && `These are the first ${found.leases.length} of ${found.count.toLocaleString('en')} leases. `
+          + 'Locks of other leases are not shown.');
       show();
       return Math.max(periodSeconds, found.leases.length / leasesPerSecond);
     } catch (error) {
@@ -59,7 +60,7 @@ export function open(root, parameters) {
     }
   }
 
-  /** The store has no clock. So this page records when it first sees a holder, and whether the holder may have had the lock before that. */
+  /** The store has no timestamps, so the page records when it first saw each holder, and whether the lock may be older than that. */
   function noteHolders() {
     const first = {at: new Date(), isEarlier: performance.now() - lastRead > gapSeconds * 1000};
     lastRead = performance.now();
@@ -67,7 +68,7 @@ export function open(root, parameters) {
     seen = new Map(known.locks.map(lock => [idOf(lock.clients[0]), lock.since]));
   }
 
-  /** Also runs every second, so that the time goes down between two answers. */
+  /** Also runs every second, so that the countdown continues between polls. */
   function show() {
     showLocks(known.locks);
     showLeases(known.leases);

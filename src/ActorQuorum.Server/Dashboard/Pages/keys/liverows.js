@@ -1,9 +1,9 @@
-// Keeps the rows of a table while their content changes, so that they keep the focus.
+// Reuses table rows when their content changes, so that they keep the focus.
 
 /**
  * Returns a function that shows a list of items with an `id`.
  * @param body The parent of the rows.
- * @param create Creates the row of an item: {node, update}. Update takes each later state of the item.
+ * @param create Creates the row for an item: {node, update}. `update` is called with each new state of the item.
  */
 export function rowsOf(body, create) {
   const rows = new Map();

@@ -7,13 +7,13 @@ const mostCandidates = 20;
 const mostKeys = 500;
 const parallelCalls = 4;
 
-/** The id as `aq` and etcdctl write it. */
+/** Formats a lease id as `aq` and etcdctl do. */
 export const leaseName = id => BigInt.asUintN(64, BigInt(id)).toString(16);
 
 /**
  * Reads the leases with their remaining time and their keys, ordered by id.
- * @param known The leases as they were read before. Long lists of keys are not read again.
- * @returns {leases, count, isPart}: only some are read if there are many.
+ * @param known The result of the previous read. Long key lists are reused instead of being read again.
+ * @returns {leases, count, isPart}: `isPart` is true if the list was truncated.
  */
 export async function readLeases(known, signal) {
   const {leases: all = []} = await ask('v3/lease/leases', {}, signal);
@@ -28,7 +28,8 @@ export async function readLeases(known, signal) {
       const seconds = Number(answer.TTL ?? 0);
       if (seconds < 0) continue;
       leases.push({
-        id, keys: isLong ? before : (answer.keys ?? []).map(atob), granted: Number(answer.grantedTTL), ends: performance.now() + seconds * 1000,
+        id, keys: isLong ? before : (answer.keys ?? []).map(atob),
+        granted: Number(answer.grantedTTL), ends: performance.now() + seconds * 1000,
       });
     }
   }));
@@ -37,8 +38,8 @@ export async function readLeases(known, signal) {
 }
 
 /**
- * Finds the locks and elections. Their clients have the keys NAME/LEASE, with the lease in hexadecimal, or NAME/LEASE-NUMBER. The client whose
- * key was created first holds the lock or leads, and the others wait in this order. A key without a lease can be in the way.
+ * Finds the locks and elections. Each client has a key NAME/LEASE or NAME/LEASE-NUMBER, with the lease id in hexadecimal.
+ * The oldest key belongs to the holder or leader, and the others wait in creation order. A key without a lease can block the lock.
  * @returns A list of {id, name, clients, count, lease}, in the order of the names. The lease is the holder's, or undefined.
  */
 export async function readLocks(leases, signal) {

@@ -1,4 +1,4 @@
-// Keys are bytes. Here they are strings with one character for each byte, as atob returns them, so they compare and split as in the store.
+// Keys are held as binary strings (one character per byte, as atob returns), so they compare and split as they do in the store.
 import {fromBase64, textOf, toBase64} from '../api.js';
 import {element} from '../dom.js';
 
@@ -17,7 +17,10 @@ export function endOf(prefix) {
   return head ? head.slice(0, -1) + String.fromCharCode(head.charCodeAt(head.length - 1) + 1) : '\0';
 }
 
-/** Returns the folder directly below another one that has the key, or null if the key itself is there. A slash at the start of a name belongs to it. */
+/**
+ * Returns the direct subfolder of `folder` that contains the key, or null if the key is directly in `folder`. A leading slash is part
+ * of the name.
+ */
 export function folderBelow(folder, key) {
   const at = key.indexOf('/', folder.length + 1);
   return at < 0 ? null : key.slice(0, at + 1);
@@ -49,7 +52,7 @@ export function addressOf(page, keys) {
   return `#/${page}${given.length ? `?${new URLSearchParams(given)}` : ''}`;
 }
 
-/** Shows a key, or the part of it below a folder. The namespaces of `aq` begin with the byte 255, which no text has. */
+/** Renders a key or a part of a key. `aq` namespaces begin with the byte 255, which never occurs in UTF-8. */
 export function nameNodes(key) {
   const [, space, rest] = /^\xff([\w.-]{1,64}\/)(.*)$/s.exec(key) ?? [];
   if (space) return [element('span', {class: 'tag'}, 'namespace'), ' ', element('bdi', null, space), nameNodes(rest)];

@@ -1,4 +1,4 @@
-// Shows users which keys they can read, after they asked for others.
+// After a permission error, shows which keys the user may read.
 import {call, user} from '../api.js';
 import {element} from '../dom.js';
 import {addressOf, endOf, nameNodes} from './names.js';

@@ -13,7 +13,7 @@ const batchSize = 100;
 const batchBytes = 256 << 10;
 const previewBytes = 1 << 20;
 
-/** Calls the node. The error of a failed call is in plain words. */
+/** Like `call`, but with friendlier error messages. */
 export async function ask(path, body, signal) {
   try {
     return await call(path, body, signal);
@@ -58,12 +58,13 @@ export async function readPage(prefix, from, signal) {
 export async function countKeys(prefixes, onCount, signal) {
   for (let at = 0; at < prefixes.length; at += batchSize) {
     const batch = prefixes.slice(at, at + batchSize);
-    const answers = await readTogether(batch.map(prefix => ({key: btoa(prefix || '\0'), range_end: btoa(endOf(prefix)), count_only: true})), signal);
+    const answers = await readTogether(
+      batch.map(prefix => ({key: btoa(prefix || '\0'), range_end: btoa(endOf(prefix)), count_only: true})), signal);
     answers.forEach((answer, index) => onCount(batch[index], Number(answer.count ?? 0)));
   }
 }
 
-/** Reads the values of keys for a preview, until a megabyte was read. Calls back with each entry. */
+/** Reads values for previews, up to about a megabyte in total. Calls `onEntry` for each entry. */
 export async function readValues(keys, onEntry, signal) {
   let [taken, size] = [0, 4];
   for (let at = 0; at < keys.length && taken < previewBytes; at += size) {
@@ -95,7 +96,7 @@ export async function saveKey(key, value, known) {
   const [found] = answer.responses[0].response_range.kvs ?? [];
   const entry = found ? entryOf(found) : null;
 
-  // An earlier attempt without an answer can have saved it.
+  // An earlier attempt may have saved the value, even though its response was lost.
   return {isSaved: entry?.value === value, entry};
 }
 
@@ -109,7 +110,7 @@ function change(key, known, operation) {
   return ask('v3/kv/txn', {compare: [compare], success: [operation], failure: [{request_range: {key: btoa(key)}}]});
 }
 
-/** Makes several reads with one call. */
+/** Reads several ranges in one transaction. */
 export async function readTogether(ranges, signal) {
   if (ranges.length === 0) return [];
   const answer = await ask('v3/kv/txn', {success: ranges.map(range => ({request_range: {...range, serializable: true}}))}, signal);
@@ -126,7 +127,7 @@ export const entryOf = found => ({
   lease: found.lease ?? null,
 });
 
-/** Whether a majority confirms the state of this node. A read without permission says nothing about it. */
+/** Checks with a linearizable read whether this node can reach a majority. A permission error does not count as a failure. */
 export async function hasMajority(prefix, signal) {
   try {
     await call('v3/kv/range', {key: btoa(prefix || '\0'), count_only: true}, AbortSignal.any([signal, AbortSignal.timeout(patienceMs)]));

@@ -1,4 +1,4 @@
-// Shows values, which can be text or any bytes, and up to some megabytes long.
+// Renders values, which can be text or binary, and several megabytes long.
 import {fromBase64, textOf, toBase64} from '../api.js';
 import {element, fill} from '../dom.js';
 import {hexOf} from './names.js';
@@ -11,14 +11,15 @@ const mostEditableHex = 16 << 10;
 /** The number of bytes. */
 export const sizeOf = value => value.length / 4 * 3 - (value.match(/=*$/)[0].length);
 
-/** Writes a number of bytes with its unit. */
 export const sizeText = bytes => bytes === 1 ? '1 byte' : `${bytes.toLocaleString('en')} bytes`;
 
 /** The beginning of a value in one line. */
 export function preview(value) {
   const bytes = beginningOf(value, previewBytes);
   const text = textOf(bytes);
-  return text === null ? [element('span', {class: 'tag'}, 'bytes'), ' ', hexOf(bytes.subarray(0, 4 * rowBytes))] : element('bdi', null, text);
+  return text === null
+    ? [element('span', {class: 'tag'}, 'bytes'), ' ', hexOf(bytes.subarray(0, 4 * rowBytes))]
+    : element('bdi', null, text);
 }
 
 /** The value, shortened if it is long, with a button that shows the rest. */
@@ -36,7 +37,7 @@ export function valueNode(value) {
 }
 
 /**
- * Converts a value for a text field, and back. Text fields change line ends, so these are restored.
+ * Converts a value for editing in a text field, and back. Text fields normalize line endings, so `read` restores the original ones.
  * @returns {text, isHex, read}, or null if the value cannot be edited.
  */
 export function editable(value) {
@@ -56,7 +57,7 @@ function fromHex(typed) {
   return toBase64(Uint8Array.from(digits.match(/../g) ?? [], pair => parseInt(pair, 16)));
 }
 
-/** The first bytes, without a broken character at their end. */
+/** Returns the first bytes, without splitting a UTF-8 character. */
 function beginningOf(value, most) {
   const bytes = fromBase64(value.slice(0, Math.ceil((most + 1) / 3) * 4));
   let end = Math.min(most, bytes.length);
@@ -68,7 +69,7 @@ function contentOf(bytes) {
   return textOf(bytes) ?? Array.from({length: Math.ceil(bytes.length / rowBytes)}, (_, row) => rowOf(bytes, row * rowBytes)).join('\n');
 }
 
-/** A row of a hex dump: the position, the bytes, and the letters among them. */
+/** A row of a hex dump: the offset, the bytes, and the printable characters. */
 function rowOf(bytes, at) {
   const part = bytes.subarray(at, at + rowBytes);
   const digits = hexOf(part).replace(/../g, '$& ').padEnd(3 * rowBytes);

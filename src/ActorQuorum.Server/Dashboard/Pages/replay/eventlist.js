@@ -22,7 +22,8 @@ export function createHistory(lines, isShown, onChoose) {
     if (shown === count && !isForced) return;
     shown = count;
     const items = [];
-    for (let at = count - 1; at >= 0 && items.length < mostLines; at--) if (lines[at].topic !== 'story' && isShown(lines[at].topic)) items.push(itemOf(lines[at], at, items.length === 0));
+    for (let at = count - 1; at >= 0 && items.length < mostLines; at--)
+      if (lines[at].topic !== 'story' && isShown(lines[at].topic)) items.push(itemOf(lines[at], at, items.length === 0));
     patch(list, items.length > 0 ? items : element('li', {class: 'muted'}, 'Nothing has happened yet.'));
     list.scrollTop = 0;
   }
@@ -30,5 +31,6 @@ export function createHistory(lines, isShown, onChoose) {
   return {root: list, draw};
 }
 
-const itemOf = ({at, text, topic, isKey}, index, isNewest) => element('li', {class: isKey ? `major ${topic}` : topic, 'aria-current': isNewest && 'step'},
-  element('button', {type: 'button', value: index}, element('time', null, secondsOf(at)), element('span', null, text)));
+const itemOf = ({at, text, topic, isKey}, index, isNewest) =>
+  element('li', {class: isKey ? `major ${topic}` : topic, 'aria-current': isNewest && 'step'},
+    element('button', {type: 'button', value: index}, element('time', null, secondsOf(at)), element('span', null, text)));

@@ -1,4 +1,4 @@
-// The log of a node: `start` entries are only in its snapshot, and `terms` has pairs of a term and the number of its entries after them.
+// A node's log. The first `start` entries are only in the snapshot. `terms` describes the rest as [term, entry count] pairs.
 
 /** The index of the last entry in a node's log. */
 export const lastIndex = node => node.terms.reduce((sum, [, count]) => sum + count, node.start);

@@ -1,4 +1,4 @@
-// Draws the logs of all nodes below each other, so that equal indexes are in one column.
+// Draws the logs as a table with one row per node and one column per index.
 import {element, fill} from '../dom.js';
 import {lastIndex, termAt} from './log.js';
 import {colourOf} from './stage.js';
@@ -7,7 +7,6 @@ const cellWidth = 30;
 const nameWidth = 48;
 const leastCells = 12;
 
-/** Creates the table of logs. */
 export function createLogs() {
   const table = element('table', {class: 'logs'});
   const root = element('div', {class: 'wide'}, table);
@@ -15,7 +14,7 @@ export function createLogs() {
   const resized = new ResizeObserver(() => drawn && draw(drawn, true));
   resized.observe(root);
 
-  /** Draws the newest entries that have room. */
+  /** Draws as many of the newest entries as fit. */
   function draw(state, isForced) {
     if (drawn?.nodes === state.nodes && !isForced) return;
     drawn = state;
@@ -25,7 +24,8 @@ export function createLogs() {
     const last = Math.max(room, end);
     const indexes = Array.from({length: room}, (_, at) => last - room + 1 + at);
     fill(table,
-      element('thead', null, element('tr', null, element('th', {scope: 'col'}, 'Entry'), indexes.map(index => element('th', {scope: 'col'}, shortened(index))))),
+      element('thead', null, element('tr', null,
+        element('th', {scope: 'col'}, 'Entry'), indexes.map(index => element('th', {scope: 'col'}, shortened(index))))),
       element('tbody', null, nodes.map(node => element('tr', {class: node.role ? null : 'stopped'},
         element('th', {scope: 'row'}, node.name), indexes.map(index => cellOf(node, index))))));
   }
@@ -33,7 +33,7 @@ export function createLogs() {
   return {root, draw, close: () => resized.disconnect()};
 }
 
-/** Four digits have no room in each column. */
+/** Four-digit indexes are too wide for a column, so only every fifth is labelled. */
 const shortened = index => index < 1000 || index % 5 === 0 ? index : '';
 
 function cellOf(node, index) {

@@ -1,4 +1,4 @@
-// The kinds of messages between nodes, in words.
+// Describes each kind of message between nodes.
 
 /** What messages and sentences are about. Each topic can be hidden. */
 export const topics = {
@@ -10,12 +10,14 @@ export const topics = {
 
 const entries = count => count === 1 ? '1 entry' : `${count} entries`;
 
-/** For each kind: its topic, a short label beside the dot, and how a sentence goes on after the sender's name. */
+/** For each kind: its topic, the label beside its dot, and the rest of a sentence that starts with the sender's name. */
 const kinds = {
   RequestVote: {
     topic: 'election',
     label: sent => sent.isPreVote ? 'would you?' : 'vote?',
-    text: (sent, to) => sent.isPreVote ? `asks ${to}: would you vote for me in term ${sent.term}?` : `asks ${to} for a vote in term ${sent.term}.`,
+    text: (sent, to) => sent.isPreVote
+      ? `asks ${to}: would you vote for me in term ${sent.term}?`
+      : `asks ${to} for a vote in term ${sent.term}.`,
   },
   RequestVoteReply: {
     topic: 'election',
@@ -35,7 +37,9 @@ const kinds = {
   AppendEntriesReply: {
     topic: 'log',
     label: sent => sent.isGranted ? 'stored' : 'no match',
-    text: (sent, to) => sent.isGranted ? `tells ${to} that it has stored everything up to entry ${sent.index}.` : `tells ${to} that their logs differ at entry ${sent.index}.`,
+    text: (sent, to) => sent.isGranted
+      ? `tells ${to} that it has stored everything up to entry ${sent.index}.`
+      : `tells ${to} that their logs differ at entry ${sent.index}.`,
   },
   Heartbeat: {topic: 'heartbeat', label: () => 'alive', text: (_, to) => `sends a heartbeat to ${to}.`},
   HeartbeatReply: {topic: 'heartbeat', label: () => 'ok', text: (_, to) => `answers the heartbeat of ${to}.`},
@@ -43,7 +47,9 @@ const kinds = {
   RequestBatch: {
     topic: 'other',
     label: sent => sent.count ? 'request' : 'answer',
-    text: (sent, to) => sent.count ? `forwards ${sent.count === 1 ? 'a request' : `${sent.count} requests`} to ${to}.` : `answers forwarded requests from ${to}.`,
+    text: (sent, to) => sent.count
+      ? `forwards ${sent.count === 1 ? 'a request' : `${sent.count} requests`} to ${to}.`
+      : `answers forwarded requests from ${to}.`,
   },
   Forward: {topic: 'other', label: () => 'request', text: (_, to) => `forwards a client's request to ${to}.`},
   ForwardReply: {topic: 'other', label: () => 'answer', text: (_, to) => `answers a forwarded request from ${to}.`},

@@ -1,4 +1,4 @@
-// Moves through a run: plays it at any speed, or goes from one told event to the next.
+// Plays a run at any speed, or steps through the lines of its event list.
 import {countAt} from './run.js';
 
 const quietMilliseconds = 200;
@@ -11,7 +11,10 @@ const stepMilliseconds = 350;
  * @param onMove Called after each move, and on each frame while it plays. It returns whether it needs another frame.
  */
 export function createPlayer(run, isShown, onMove) {
-  const player = {time: run.begin, count: 0, speed: .01, isPlaying: false, isCalm: false, play, pause, toggle, seek, goTo, step, close, underWay, lineAt, redraw, isStill};
+  const player = {
+    time: run.begin, count: 0, speed: .01, isPlaying: false, isCalm: false,
+    play, pause, toggle, seek, goTo, step, close, underWay, lineAt, redraw, isStill,
+  };
   let frame = 0;
   let last = 0;
   let glide = null;
@@ -34,14 +37,14 @@ export function createPlayer(run, isShown, onMove) {
   function advance(elapsed) {
     let next = player.time + elapsed * 1000 * player.speed;
 
-    // When nothing happens that the user wants to see, time passes faster.
+    // Fast-forward while no visible message is in flight.
     if (underWay().length === 0) {
       const line = nextLine(player.count, isWanted);
       const rest = (line?.at ?? run.end) - player.time;
       next = Math.max(next, player.time + rest * Math.min(1, elapsed / quietMilliseconds));
     }
 
-    // Explanations need time to be read.
+    // Pause at each explanation, so that the user can read it.
     const explained = nextLine(player.count, line => line.topic === 'story');
     if (explained && explained.at <= next) {
       goTo(explained);
@@ -84,7 +87,7 @@ export function createPlayer(run, isShown, onMove) {
     else play();
   }
 
-  /** Goes to a time. Without `count`, all events of that time have happened. */
+  /** Jumps to a time. Without `count`, the position is after all events at that time. */
   function seek(time, count = Infinity) {
     glide = null;
     moveTo(time);
@@ -96,7 +99,7 @@ export function createPlayer(run, isShown, onMove) {
     return !player.isPlaying && !glide;
   }
 
-  /** Goes to the next told event, or back to the previous one. With `onlyKey`, only elections of leaders and faults count. */
+  /** Steps to the next or previous line of the event list. With `onlyKey`, it stops only at leader changes and faults. */
   function step(direction, onlyKey) {
     pause();
     const accepts = onlyKey ? line => line.isKey : isWanted;
@@ -115,7 +118,7 @@ export function createPlayer(run, isShown, onMove) {
     redraw();
   }
 
-  /** Goes to the moment after a told event. */
+  /** Jumps to the moment just after a line's last event. */
   function goTo(line) {
     pause();
     [player.time, player.count] = [line.at, line.last + 1];
@@ -126,7 +129,7 @@ export function createPlayer(run, isShown, onMove) {
     cancelAnimationFrame(frame);
   }
 
-  /** Returns the number of lines that are told up to an event. */
+  /** Returns the number of lines that describe the first `count` events. */
   function lineAt(count) {
     let [low, high] = [0, run.lines.length];
     while (low < high) {
@@ -150,7 +153,7 @@ export function createPlayer(run, isShown, onMove) {
 
   const isWanted = line => isShown(line.topic);
 
-  /** Returns the shown messages that are under way, with `along` from 0 to 1. A lost one vanishes halfway. */
+  /** Returns the visible messages in flight, with their progress (0 to 1) in `along`. A lost message vanishes halfway. */
   function underWay() {
     const found = [];
     for (let at = run.messages.length - 1; at >= 0; at--) {

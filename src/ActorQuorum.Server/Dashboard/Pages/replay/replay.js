@@ -1,11 +1,12 @@
-// The simulator: replays a recorded run. #/replay?seed=7&nodes=3 asks `aq simulate --view` for it, and #/replay?lesson=crash needs no command.
+// Replays a recorded simulator run. #/replay?seed=7&nodes=3 fetches the recording from `aq simulate --view`, and
+// #/replay?lesson=crash plays a built-in one.
 import {go, keepAddress} from '../app.js';
 import {element, fill} from '../dom.js';
 import {secondsOf, createTimeline} from './timeline.js';
 import {showRun} from './view.js';
 
 const lessons = {
-  election: ['An election', 'Five nodes start. Nobody leads them yet.'],
+  election: ['An election', 'Five nodes start. There is no leader yet.'],
   crash: ['The leader crashes', 'The others notice it, and continue without losing anything.'],
   partition: ['The network splits', 'Two sides, but only one can decide. What happens to the writes of the other?'],
 };
@@ -33,12 +34,16 @@ export function open(root, parameters) {
     } else if (given.seed) {
       fill(stage, heading(`Seed ${given.seed}`, 'Running the simulator …'));
       const recording = await readRun(given, stopped.signal);
-      fill(stage, heading(`Seed ${given.seed}`, [aboutRun(given, recording), ' ', !recording.reason && element('span', {class: 'tag good'}, 'All guarantees hold')]),
+      fill(stage,
+        heading(`Seed ${given.seed}`,
+          [aboutRun(given, recording), ' ', !recording.reason && element('span', {class: 'tag good'}, 'All guarantees hold')]),
         recording.reason && violation(recording), element('div', {class: 'page run'}));
       const at = recording.reason && !given.from ? recording.end - 100000 : null;
       play(recording, {speed: 1 / 300, hidden: ['heartbeat', 'other'], at, overview: wholeRun(given, recording)});
     } else {
-      fill(stage, heading('Watch nodes agree', 'These are recordings of the real nodes, in a simulated network and in virtual time.'), otherLessons(), seedForm(given));
+      fill(stage,
+        heading('Watch nodes agree', 'These are recordings of the real nodes, in a simulated network and in virtual time.'),
+        otherLessons(), seedForm(given));
     }
   }
 
@@ -60,10 +65,11 @@ export function open(root, parameters) {
 
 const heading = (title, text) => element('div', null, element('h1', null, title), text && element('p', {class: 'muted'}, text));
 
-/** Links to the recorded runs. Beside a run, they have only titles. */
-const otherLessons = current => element('nav', {class: current ? 'lessons short' : 'lessons', 'aria-label': 'Recorded runs'}, Object.entries(lessons).map(([lesson, [title, text]]) =>
-  element('a', {class: 'card', href: `#/replay?lesson=${lesson}`, 'aria-current': lesson === current && 'page'},
-    element('strong', null, title), !current && element('span', {class: 'muted'}, text))));
+/** Links to the lessons. While a lesson is open, only their titles are shown. */
+const otherLessons = current => element('nav', {class: current ? 'lessons short' : 'lessons', 'aria-label': 'Recorded runs'},
+  Object.entries(lessons).map(([lesson, [title, text]]) =>
+    element('a', {class: 'card', href: `#/replay?lesson=${lesson}`, 'aria-current': lesson === current && 'page'},
+      element('strong', null, title), !current && element('span', {class: 'muted'}, text))));
 
 function seedForm({seed = ''}) {
   const input = element('input', {name: 'seed', inputmode: 'numeric', pattern: '[0-9]{1,20}', required: true, value: seed, size: 12});
@@ -98,7 +104,9 @@ function problem(error, given) {
 
 function aboutRun({nodes = 5, duration = 30, faults = 'all'}, {slices, end}) {
   const [first, last] = [slices[0]?.at ?? 0, Math.min(end, (slices.at(-1)?.at ?? 0) + 1e6)];
-  const described = faults === 'none' ? 'no faults' : `${/^[\d.]+$/.test(duration) ? `${duration} s` : duration} of faults${faults === 'all' ? '' : `: ${faults.replaceAll(',', ', ')}`}`;
+  const described = faults === 'none'
+    ? 'no faults'
+    : `${/^[\d.]+$/.test(duration) ? `${duration} s` : duration} of faults${faults === 'all' ? '' : `: ${faults.replaceAll(',', ', ')}`}`;
   return `${nodes} nodes, ${described}. This part shows ${secondsOf(first, 0)} to ${secondsOf(last, 1)} of ${secondsOf(end, 1)}.`;
 }
 
@@ -107,17 +115,19 @@ const violation = ({guarantee, reason, end}) => element('p', {class: 'card viola
 
 const markTexts = {
   lead: node => `${node} becomes the leader`, stop: node => `${node} stops`, start: node => `${node} starts`, fail: node => `${node} fails`,
-  pause: node => `${node} is paused`, disk: node => `the disk of ${node} changes`, cut: () => 'the network is cut', heal: () => 'the network works again',
+  pause: node => `${node} is paused`, disk: node => `the disk of ${node} changes`,
+  cut: () => 'the network is cut', heal: () => 'the network works again',
 };
 
-/** A slider that chooses the part of the run. */
+/** A slider that selects which part of the run to load. */
 function wholeRun(given, {marks, slices, end}) {
   const from = slices[0]?.at ?? 0;
   const last = (slices.at(-1)?.at ?? 0) + 1e6;
   if (from === 0 && last >= end) return null;
   const texts = marks.map(({at, is, node}) => ({at, kind: is === 'lead' ? 'election' : 'fault', text: markTexts[is](node)}));
   const timeline = createTimeline('Start of the shown part', {begin: 0, end}, texts, () => {});
-  timeline.root.addEventListener('change', event => go('replay', {...given, at: null, events: null, from: Math.floor(event.target.value / 1e6)}));
+  timeline.root.addEventListener('change', event =>
+    go('replay', {...given, at: null, events: null, from: Math.floor(event.target.value / 1e6)}));
   timeline.show(from);
   timeline.highlight(from, Math.min(last, end));
   return element('div', {class: 'whole'}, 'The whole run. Move the slider to see another part.', timeline.root);

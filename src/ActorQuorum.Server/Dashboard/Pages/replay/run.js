@@ -6,7 +6,7 @@ import {tell} from './sentences.js';
 /**
  * Prepares a recording (RunRecording.cs). All times are microseconds of virtual time.
  * @returns {begin, end, events, states, messages, lines}: `states[i]` is the state before event i. States share what did not change.
- * A line tells one event, or several that belong together, in a sentence.
+ * A line is a sentence that describes one event or a group of related events.
  */
 export function load(recording) {
   const {slices, end: runEnd, reason} = recording;
@@ -58,7 +58,7 @@ export function countAt(events, time) {
   return low;
 }
 
-/** Collects the messages. Each one is under way between the events `first` and `last`. */
+/** Collects the messages. Each is in flight between the event indexes `first` and `last`. */
 function createTraffic() {
   const messages = [];
   const underWay = new Map();
@@ -84,7 +84,8 @@ function createTraffic() {
 
   function end(events) {
     const flights = messages.filter(message => message.due).map(message => message.due - message.at).sort((a, b) => a - b);
-    const longest = messages.reduce((most, message) => Math.max(most, (events[message.last]?.at ?? message.due ?? message.at) - message.at), 0);
+    const longest = messages.reduce(
+      (most, message) => Math.max(most, (events[message.last]?.at ?? message.due ?? message.at) - message.at), 0);
     return {messages, usualFlight: flights[flights.length >> 1] ?? 1000, longestFlight: longest};
   }
 
@@ -95,7 +96,7 @@ function startOf({nodes, cuts}) {
   return {nodes: Object.fromEntries(nodes.map(node => [node.name, node])), cuts: cuts.map(([from, to]) => ({from, to})), said: null};
 }
 
-/** Returns the state after an event. An event has the new values, so the result is the same if the state already has them. */
+/** Returns the state after an event. Events carry absolute values, so it is safe if the state already includes the event. */
 function apply(state, event) {
   const change = (name, values) => ({...state, nodes: {...state.nodes, [name]: {...state.nodes[name], ...values}}});
   switch (event.is) {
@@ -108,7 +109,8 @@ function apply(state, event) {
     case 'pause': return change(event.node, {pausedUntil: event.until});
     case 'resume': return change(event.node, {pausedUntil: undefined});
     case 'fail': return change(event.node, {role: undefined});
-    case 'start': return {...state, nodes: {...state.nodes, [event.node.name]: {...event.node, role: 'Follower', commit: event.node.start}}};
+    case 'start':
+      return {...state, nodes: {...state.nodes, [event.node.name]: {...event.node, role: 'Follower', commit: event.node.start}}};
     case 'stop':
     case 'disk': return {...state, nodes: {...state.nodes, [event.node.name]: event.node}};
     case 'cut': return {...state, cuts: [...state.cuts, event]};
@@ -117,7 +119,7 @@ function apply(state, event) {
   }
 }
 
-/** Combines the same message to several nodes, and the cuts of one partition. */
+/** Builds the lines of the event list. A broadcast becomes one line, and so do all the cuts of one partition. */
 function linesOf(events, states) {
   const lines = [];
   let open = null;

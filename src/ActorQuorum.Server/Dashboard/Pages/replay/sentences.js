@@ -9,8 +9,8 @@ const byNumber = new Intl.Collator('en', {numeric: true});
 const listOf = names => listFormat.format(names.toSorted(byNumber.compare));
 
 /**
- * Tells an event, or several of the same kind and time.
- * @returns {text, topic, isKey}, or null if there is nothing to tell. Key events are elections of leaders, faults and their ends.
+ * Describes an event, or several simultaneous events of the same kind.
+ * @returns {text, topic, isKey}, or null if the event is not worth showing. Key events are leader changes, faults and recoveries.
  */
 export function tell(events, before, after) {
   const event = events[0];
@@ -21,7 +21,7 @@ export function tell(events, before, after) {
 
 const topicsOf = {role: 'election', vote: 'election', log: 'log', commit: 'log'};
 
-/** What faults and operators do, as in the calls of RunRecorder.Disturbed. */
+/** Injected faults and operator actions, keyed by the names passed to RunRecorder.Disturbed. */
 const faults = {
   'hand-over': node => `${node} is asked to hand over its leadership.`,
   'stop': node => `${node} is asked to stop.`,
@@ -33,14 +33,16 @@ const faults = {
 const disks = {
   wipe: node => `The disk of ${node} is lost. It gets an empty one.`,
   reset: node => `The data of ${node} is reset.`,
-  solo: node => `${node} leaves, and goes on as a cluster of its own.`,
+  solo: node => `${node} leaves, and continues as a single-node cluster.`,
 };
 
 const tellers = {
   say: ({text}) => ({text, topic: 'story', isKey: true}),
   send({from, message}, before, after, events) {
     const lost = events.filter(event => event.due === undefined).map(event => event.to);
-    const loss = lost.length === 0 ? '' : lost.length === events.length ? ' This message is lost.' : ` The message to ${listOf(lost)} is lost.`;
+    const loss = lost.length === 0 ? ''
+      : lost.length === events.length ? ' This message is lost.'
+      : ` The message to ${listOf(lost)} is lost.`;
     return {text: `${from} ${textOf(message, listOf(events.map(event => event.to)))}${loss}`, topic: topicOf(message)};
   },
   role: event => {
@@ -72,7 +74,8 @@ const tellers = {
   cut: (event, before, after, events) => cutText(after, events),
   heal: () => 'The network works again.',
   members: ({node, voters, isJoint}, before, after) => after.nodes[node].role === 'Leader' && `${before.nodes[node].voters}` !== `${voters}`
-    ? {text: `${node} uses the voters ${listOf(voters)}${isJoint ? ' in two groups, and needs a majority of each' : ''}.`, topic: 'log'} : null,
+    ? {text: `${node} uses the voters ${listOf(voters)}${isJoint ? ' in two groups, and needs a majority of each' : ''}.`, topic: 'log'}
+    : null,
 };
 
 function roleText({node, role, was, term, leader, cause, other, silence, votes}) {
@@ -89,7 +92,9 @@ function roleText({node, role, was, term, leader, cause, other, silence, votes})
     case 'LeaderHeard': return `${node} follows ${leader}, the leader of term ${term}.`;
     case 'QuorumLost': return `${node} steps down, because it no longer hears from a majority.`;
     case 'Detached': return `${node} is no longer a member, and steps down.`;
-    case 'HigherTerm': return was === 'Follower' ? null : `${node} hears of term ${term} from ${other}, and ${was === 'Leader' ? 'steps down' : 'gives up its election'}.`;
+    case 'HigherTerm':
+      return was === 'Follower' ? null
+        : `${node} hears of term ${term} from ${other}, and ${was === 'Leader' ? 'steps down' : 'gives up its election'}.`;
     default: return `${node} is now ${role} in term ${term}.`;
   }
 }

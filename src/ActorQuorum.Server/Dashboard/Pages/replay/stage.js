@@ -18,7 +18,8 @@ export function createStage(onResize) {
   const cuts = svg('g', {class: 'cuts'});
   const dots = svg('g');
   const circles = svg('g');
-  const root = svg('svg', {class: 'stage', role: 'img', 'aria-label': 'The nodes and the messages between them. The list of events contains the same information.'}, border, cuts, dots, circles);
+  const label = 'The nodes and the messages between them. The list of events contains the same information.';
+  const root = svg('svg', {class: 'stage', role: 'img', 'aria-label': label}, border, cuts, dots, circles);
   const places = new Map();
   let drawn = null;
   let size = {width: 640, height: 420, radius: 30};
@@ -31,11 +32,10 @@ export function createStage(onResize) {
   resized.observe(root);
 
   /**
-   * Draws a moment.
-   * @param state The state of the cluster.
-   * @param messages The messages under way, with `along` from 0 to 1.
-   * @param isCalm Whether nothing may move.
-   * @returns Whether nodes are still moving to their places.
+   * Draws one frame.
+   * @param messages The messages in flight, with their progress (0 to 1) in `along`.
+   * @param isCalm Whether the user prefers reduced motion.
+   * @returns Whether nodes are still moving to their positions.
    */
   function draw(state, messages, isCalm) {
     const names = Object.keys(state.nodes);
@@ -49,7 +49,8 @@ export function createStage(onResize) {
     }
 
     const isMoving = move(places, isCalm);
-    for (const [index, name] of names.entries()) circles.children[index].setAttribute('transform', `translate(${places.get(name).x} ${places.get(name).y})`);
+    for (const [index, name] of names.entries())
+      circles.children[index].setAttribute('transform', `translate(${places.get(name).x} ${places.get(name).y})`);
     fill(cuts, oneWayCuts(state).map(cut => cutOf(cut, places, size.radius)));
     fill(dots, messages.map(message => dotOf(message, places, size.radius, messages.length <= mostLabels)));
     return isMoving;
@@ -66,7 +67,7 @@ function measure(root, count) {
   return {width, height, radius: Math.max(15, Math.min(31, room / count / 3.9))};
 }
 
-/** Gives each node a target on an ellipse. The sides of a partition get arcs of their own, as near as possible to the usual places. */
+/** Assigns each node a target position on an ellipse. Each side of a partition gets its own arc, close to its usual position. */
 function place(places, names, sides, size) {
   const order = sides.flat();
   const gap = sides.length > 1 ? .6 : 0;
@@ -125,7 +126,7 @@ function nodeOf({cuts}, node, radius) {
     svg('text', {class: 'role', y: radius + 16}, word));
 }
 
-/** Returns the border between the sides: a line from the middle to the outside between each two of them. */
+/** Returns the path that separates the sides: one line from the centre outwards between each pair of neighbouring sides. */
 function borderOf(sides, places, size) {
   const angles = sides.map(side => side.map(name => places.get(name).angle));
   const centre = centreOf(angles);
@@ -139,7 +140,7 @@ function borderOf(sides, places, size) {
   }).join('');
 }
 
-/** Two sides meet between their inner edges, so that no message within a side crosses the border. */
+/** With two sides, the border passes between their innermost nodes, so that no message within a side crosses it. */
 function centreOf(angles) {
   if (angles.length !== 2) return {angle: 0, distance: 0};
   const [small, large] = angles.toSorted((a, b) => a.length - b.length);
@@ -154,7 +155,7 @@ function oneWayCuts({nodes, cuts}) {
   return cuts.filter(({from, to}) => from in nodes && to in nodes && !both.has(`${from} ${to}`));
 }
 
-/** Returns the end points between two circles, a little to the right, so that both directions are seen. */
+/** Returns a line between two circles, offset to the right so that the two directions do not overlap. */
 function lineBetween(from, to, radius) {
   const far = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const [dx, dy] = [(to.x - from.x) / far, (to.y - from.y) / far];

@@ -3,7 +3,6 @@ import {element} from '../dom.js';
 
 const mostMarks = 400;
 
-/** Returns a time as text. */
 export const secondsOf = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
 
 /**
@@ -33,7 +32,6 @@ export function createTimeline(label, {begin, end}, marks, onSeek) {
       slider.setAttribute('aria-valuetext', secondsOf(time));
     },
 
-    /** Highlights a part of the range. */
     highlight(from, to) {
       part.hidden = false;
       part.style.left = placeOf(from);

@@ -8,14 +8,19 @@ import {load} from './run.js';
 import {createStage} from './stage.js';
 import {createTimeline, secondsOf} from './timeline.js';
 
-const speeds = [[1 / 1000, '1000 times slower'], [1 / 300, '300 times slower'], [1 / 100, '100 times slower'], [1 / 30, '30 times slower'], [1 / 10, '10 times slower'], [1 / 3, '3 times slower'], [1, 'real speed']];
+const speeds = [
+  [1 / 1000, '1000 times slower'], [1 / 300, '300 times slower'], [1 / 100, '100 times slower'], [1 / 30, '30 times slower'],
+  [1 / 10, '10 times slower'], [1 / 3, '3 times slower'], [1, 'real speed'],
+];
 const restMilliseconds = 200;
 
 /**
  * Shows a recording in `root`.
- * @param settings {at, count, speed, hidden, overview}: the first time in microseconds or null, the number of events that have happened then if
- * it is not all of that time, the speed, the topics that are hidden at first, and an element below the time line.
- * @param onRest Called with the time and the number of events when the run has come to rest.
+ * @param settings.at The start time in microseconds, or null.
+ * @param settings.count Optional. The number of events to apply, which selects among events with the same time.
+ * @param settings.hidden The topics that are initially hidden.
+ * @param settings.overview An element to show below the timeline.
+ * @param onRest Called with the time and the event count when playback stops.
  * @returns A function that closes the view.
  */
 export function showRun(root, recording, {at, count, speed, hidden, overview}, onRest) {
@@ -27,7 +32,8 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
   const logs = createLogs();
   const player = createPlayer(run, isShown, draw);
   const history = createHistory(run.lines, isShown, player.goTo);
-  const marks = run.lines.filter(line => line.isKey && line.topic !== 'story').map(line => ({at: line.at, kind: line.topic, text: line.text}));
+  const marks = run.lines.filter(line => line.isKey && line.topic !== 'story')
+    .map(line => ({at: line.at, kind: line.topic, text: line.text}));
   const timeline = createTimeline('Time', run, marks, player.seek);
   const clock = element('output', {class: 'clock'});
   const said = element('p', {class: 'said', role: 'status'});
@@ -52,7 +58,7 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
     if (player.isStill() && rested !== momentOf(player)) {
       rested = momentOf(player);
 
-      // A slider moves on each frame, and browsers limit how often a page changes its address.
+      // Debounce: dragging the slider fires on every frame, and browsers rate-limit URL changes.
       clearTimeout(resting);
       resting = setTimeout(onRest, restMilliseconds, player.time, player.count);
     }
@@ -78,15 +84,19 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
           element('button', {type: 'button', onclick: () => player.step(-1)}, 'Back'),
           element('button', {type: 'button', onclick: () => player.step(1)}, 'Next'),
           speedChoice, clock,
-          element('span', {class: 'muted keys'}, 'Space plays and pauses. ← and → go to the next event, or with Shift to the next election or fault.')),
+          element('span', {class: 'muted keys'},
+            'Space plays and pauses. ← and → go to the next event, or with Shift to the next election or fault.')),
         timeline.root,
         overview)),
     element('section', {class: 'card'}, element('h2', null, 'Logs'), logs.root,
-      element('p', {class: 'muted legend'}, 'Each box is an entry with the term in which a leader created it. Filled: the node knows that it is committed. Striped: only in a snapshot.')));
+      element('p', {class: 'muted legend'},
+        'Each box is an entry with the term in which a leader created it. '
+        + 'Filled: the node knows that it is committed. Striped: only in a snapshot.')));
 
   function press(event) {
     if (event.target.closest?.('.whole, dialog')) return;
-    if (event.altKey || event.ctrlKey || event.metaKey || event.target.matches?.('select, textarea, input:not([type=range], [type=checkbox])')) return;
+    if (event.altKey || event.ctrlKey || event.metaKey) return;
+    if (event.target.matches?.('select, textarea, input:not([type=range], [type=checkbox])')) return;
     const isOnButton = event.target.matches?.('button, a, summary, input[type=checkbox]');
     if (event.key === ' ' && !isOnButton) player.toggle();
     else if (event.key === 'ArrowRight') player.step(1, event.shiftKey);
