@@ -55,7 +55,9 @@ internal static class CommandLine
         var parsed = Build().Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // A misspelled option changes the meaning of all words after it, so the parser's own errors would be misleading.
         var isWrong = parsed.Action is ParseErrorAction;
-        if (parsed.Action is not HelpWithExamples && (MisspelledOptions.Find(parsed) ?? (isWrong ? MisspelledCommands.Find(parsed) ?? Joined(parsed.Errors) : null)) is { } complaint)
+        if (parsed.Action is not HelpWithExamples
+            && (MisspelledOptions.Find(parsed)
+                ?? (isWrong ? MisspelledCommands.Find(parsed) ?? Joined(parsed.Errors) : null)) is { } complaint)
         {
             WriteError($"{complaint} Try: {Usage(parsed)}");
             return ExitCode.Usage;
@@ -92,7 +94,9 @@ internal static class CommandLine
     private static string Usage(ParseResult parsed)
     {
         var words = "--help";
-        for (var command = parsed.CommandResult; command?.Command is not (null or RootCommand); command = command.Parent as System.CommandLine.Parsing.CommandResult)
+        for (var command = parsed.CommandResult;
+            command?.Command is not (null or RootCommand);
+            command = command.Parent as System.CommandLine.Parsing.CommandResult)
             words = $"{command.Command.Name} {words}";
         return $"aq {words}";
     }

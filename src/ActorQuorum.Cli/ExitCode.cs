@@ -8,7 +8,7 @@ internal static class ExitCode
     /// <summary>The command failed. Standard error has the reason.</summary>
     public const int Failed = 1;
 
-    /// <summary>The command line or a configuration file is wrong.</summary>
+    /// <summary>The command line or a configuration file is invalid.</summary>
     public const int Usage = 2;
 
     /// <summary>There is no majority: no leader, no answer in time, or no reachable endpoint.</summary>
@@ -17,7 +17,7 @@ internal static class ExitCode
     /// <summary>A write was sent, but got no answer. It can still take effect.</summary>
     public const int OutcomeUnknown = 4;
 
-    /// <summary>Only for <c>vote</c>: the network has no majority. No command can return both meanings of this code.</summary>
+    /// <summary>Only for <c>vote</c>: no majority is reachable. Sharing the value 4 is safe because <c>vote</c> never writes.</summary>
     public const int NoMajority = 4;
 
     /// <summary>Only for <c>vote</c>: another live node has the same name.</summary>

@@ -4,7 +4,7 @@ using System.CommandLine.Parsing;
 namespace ActorQuorum.Cli;
 
 /// <summary>
-/// Finds misspelled options. System.CommandLine takes an unknown option for an argument where one is allowed, so
+/// Finds misspelled options. System.CommandLine treats an unknown option as a positional argument if it can, so
 /// <c>put key --prev-vk</c> would write the value "--prev-vk".
 /// </summary>
 internal static class MisspelledOptions
@@ -18,6 +18,7 @@ internal static class MisspelledOptions
         var found = arguments.SkipLast(allowed).FirstOrDefault(argument => argument.Value.Length > 1 && argument.Value[0] == '-');
         return found is null
             ? null
-            : $"'{found.Value}' is not an option of {parsed.CommandResult.Command.Name}. If it is a value, put it after -- at the end of the line.";
+            : $"'{found.Value}' is not an option of {parsed.CommandResult.Command.Name}. "
+                + "If it is a value, put it after -- at the end of the line.";
     }
 }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Cli;
 
-/// <summary>Finds out how to start this program again.</summary>
+/// <summary>Builds command lines that start another instance of this program.</summary>
 internal static class ThisProgram
 {
     private static readonly string Executable =

@@ -5,27 +5,20 @@ namespace ActorQuorum.Cli.Bench;
 /// <summary>The frame types of HTTP/2 (RFC 9113 §6).</summary>
 internal enum FrameKind
 {
-    /// <summary>Part of a message.</summary>
     Data = 0,
 
-    /// <summary>Header fields, or trailers.</summary>
     Headers = 1,
 
-    /// <summary>Ends a stream early.</summary>
     ResetStream = 3,
 
     Settings = 4,
 
-    /// <summary>Checks that the connection works.</summary>
     Ping = 6,
 
-    /// <summary>Ends the connection.</summary>
     GoAway = 7,
 
-    /// <summary>Allows the receiver to send more data.</summary>
     WindowUpdate = 8,
 
-    /// <summary>More header fields.</summary>
     Continuation = 9,
 }
 

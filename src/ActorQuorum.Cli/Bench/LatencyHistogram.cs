@@ -3,8 +3,8 @@ using System.Numerics;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// Counts latencies in buckets that are accurate to one percent. Recording only increments a counter. One thread records while others can
-/// read slightly old values.
+/// Counts latencies in buckets that are accurate to one percent. Only one thread may record. Other threads may read concurrently, but
+/// can see slightly stale values.
 /// </summary>
 internal sealed class LatencyHistogram
 {
@@ -39,7 +39,7 @@ internal sealed class LatencyHistogram
         MaxMicroseconds = Math.Max(MaxMicroseconds, other.MaxMicroseconds);
     }
 
-    /// <summary>Returns the latency that the given share of all requests does not exceed.</summary>
+    /// <summary>Returns the latency that the given fraction of all requests does not exceed.</summary>
     public long Percentile(double share)
     {
         var wanted = Math.Max(1, (long)Math.Ceiling(share * Count));

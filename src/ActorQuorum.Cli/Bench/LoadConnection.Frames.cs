@@ -44,7 +44,9 @@ internal sealed partial class LoadConnection
                 Finish(stream, OutcomeFields.Read(Fields(payload, flags), out var message), message, load, measureFrom);
                 break;
             case FrameKind.ResetStream:
-                Finish(stream, -1, string.Create(CultureInfo.InvariantCulture, $"the server reset the stream: HTTP/2 error {BinaryPrimitives.ReadInt32BigEndian(payload)}"), load, measureFrom);
+                var errorCode = BinaryPrimitives.ReadInt32BigEndian(payload);
+                var reason = string.Create(CultureInfo.InvariantCulture, $"the server reset the stream: HTTP/2 error {errorCode}");
+                Finish(stream, -1, reason, load, measureFrom);
                 break;
             case FrameKind.Settings when (flags & Acknowledgement) == 0:
                 TakeSettings(payload);
@@ -53,7 +55,7 @@ internal sealed partial class LoadConnection
                 payload.CopyTo(_output.Frame(FrameKind.Ping, Acknowledgement, 0, payload.Length));
                 break;
             case FrameKind.GoAway:
-                throw new IOException("the server closes the connection");
+                throw new IOException("the server is closing the connection");
             case FrameKind.WindowUpdate:
                 Widen(stream, BinaryPrimitives.ReadInt32BigEndian(payload));
                 break;

@@ -6,11 +6,13 @@ using System.Net.Sockets;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// One HTTP/2 connection shared by several callers, each with one request at a time. One loop reads the responses and sends all next requests in one write.
+/// An HTTP/2 connection shared by several callers, each with one request in flight. A single loop reads the responses and sends the
+/// next batch of requests in one write.
 /// </summary>
 /// <remarks>
-/// The frames are written by hand because this program shares the processor with the nodes. With Grpc.Net.Client, `aq bench put --clients 64`
-/// measured 0.68 times the throughput against the same three nodes on two cores (median of eight alternating rounds, 0.48 to 1.05).
+/// The frames are written by hand because the benchmark competes with the nodes for CPU time. With Grpc.Net.Client, `aq bench put
+/// --clients 64` reached only 0.68 times the throughput against the same three nodes on two cores (median of eight alternating
+/// rounds, range 0.48 to 1.05).
 /// </remarks>
 internal sealed partial class LoadConnection
 {
@@ -58,10 +60,10 @@ internal sealed partial class LoadConnection
 
     public bool IsOpen => _stream is not null;
 
-    /// <summary>Sends the requests of <paramref name="load"/> until all are answered, or until it is cancelled.</summary>
-    /// <param name="load">The requests.</param>
-    /// <param name="measureFrom">The time from which requests are counted, in ticks of the stopwatch.</param>
-    /// <param name="cancellationToken">Stops waiting for answers.</param>
+    /// <summary>
+    /// Sends requests until the workload is finished or the token is cancelled. Only requests that start at or after the
+    /// <see cref="Stopwatch"/> timestamp <paramref name="measureFrom"/> are measured.
+    /// </summary>
     public async Task RunAsync(Workload load, Func<long> measureFrom, CancellationToken cancellationToken)
     {
         while (true)
@@ -103,7 +105,7 @@ internal sealed partial class LoadConnection
         return !cancellationToken.IsCancellationRequested;
     }
 
-    /// <summary>Handles a lost connection. The current requests have no answer, and the next connection uses the next endpoint.</summary>
+    /// <summary>Counts the requests in flight as failed, and selects the next endpoint for reconnecting.</summary>
     private void Lose(string reason, Workload load)
     {
         foreach (var caller in _callerOf.Values) load.Ended(_callers[caller].Key, isAnswered: false);
@@ -128,7 +130,7 @@ internal sealed partial class LoadConnection
         {
             socket.Dispose();
             if (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
-                throw new IOException($"no connection in {ConnectTimeout.TotalSeconds} s", e);
+                throw new IOException($"could not connect within {ConnectTimeout.TotalSeconds} s", e);
             throw;
         }
 
@@ -157,7 +159,10 @@ internal sealed partial class LoadConnection
         if (!load.TryNext(_random, out var kind, out var key)) return;
         _lastStream += 2;
         var template = _target.Template(kind);
-        _callers[index] = new() { Stream = _lastStream, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp() };
+        _callers[index] = new()
+        {
+            Stream = _lastStream, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp(),
+        };
         _callerOf.Add(_lastStream, index);
         template.HeaderBlock.CopyTo(_output.Frame(FrameKind.Headers, EndHeaders, _lastStream, template.HeaderBlock.Length));
         if (!TrySendMessage(index)) _unsent.Add(index);
@@ -204,7 +209,7 @@ internal sealed partial class LoadConnection
             _filled += received;
             TakeFrames(load, measureFrom());
 
-            // Without a pause, requests that fail at once would be repeated without end.
+            // Pause after a failure, or requests that fail immediately would be retried in a tight loop.
             if (!_hasFailed) continue;
             _hasFailed = false;
             await PausedAsync(PauseAfterError, cancellationToken);

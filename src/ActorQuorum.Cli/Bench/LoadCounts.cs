@@ -1,6 +1,6 @@
 namespace ActorQuorum.Cli.Bench;
 
-/// <summary>The measurements of one connection, or of all together.</summary>
+/// <summary>The measurements of one connection, or the totals of all connections.</summary>
 internal sealed class LoadCounts
 {
     private const int MaxReasons = 20;
@@ -14,7 +14,7 @@ internal sealed class LoadCounts
 
     public long Missed { get; set; }
 
-    /// <summary>The number of requests without an answer at the end.</summary>
+    /// <summary>The number of requests that were still in flight when the run ended.</summary>
     public long Unanswered { get; set; }
 
     public IReadOnlyList<KeyValuePair<string, long>> Reasons

@@ -25,7 +25,8 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
         (_lastTime, _lastCount) = (elapsed, all.Count);
         terminal.Write(string.Create(
             CultureInfo.InvariantCulture,
-            $"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  max {LoadReport.Time(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections"));
+            $"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  "
+            + $"max {LoadReport.Time(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections"));
     }
 
     public void End()

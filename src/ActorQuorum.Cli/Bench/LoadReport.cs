@@ -5,7 +5,6 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Bench;
 
-/// <summary>Prints the results of a benchmark.</summary>
 internal static class LoadReport
 {
     private static readonly (string Name, double Share)[] Percentiles = [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999)];
@@ -17,7 +16,6 @@ internal static class LoadReport
         else PrintLines(result);
     }
 
-    /// <summary>Formats a time in microseconds.</summary>
     public static string Time(long microseconds) => microseconds switch
     {
         < 1_000 => FormattableString.Invariant($"{microseconds} µs"),
@@ -40,7 +38,8 @@ internal static class LoadReport
         var plan = result.Plan;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s"));
+            $"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; "
+            + $"values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s"));
         var table = Tables.Create(["", "requests", "per second", .. Percentiles.Select(percentile => percentile.Name), "max", "mean"]);
         for (var column = 1; column < table.Columns.Count; column++) table.Columns[column].RightAligned();
         foreach (var (name, latencies) in Rows(result))
@@ -122,5 +121,6 @@ internal static class LoadReport
         json.WriteNumber("mean_ms", Math.Round(latencies.MeanMicroseconds / 1e3, 3));
     }
 
-    private static double Rate(LatencyHistogram latencies, LoadResult result) => latencies.Count / Math.Max(0.001, result.Elapsed.TotalSeconds);
+    private static double Rate(LatencyHistogram latencies, LoadResult result) =>
+        latencies.Count / Math.Max(0.001, result.Elapsed.TotalSeconds);
 }

@@ -5,7 +5,7 @@ namespace ActorQuorum.Cli.Bench;
 /// <summary>Runs a benchmark: writes the keys, warms up, and measures.</summary>
 internal sealed class LoadRun
 {
-    // How long to wait for the last answers at the end.
+    // How long to wait for outstanding responses after the measurement.
     private static readonly TimeSpan LastAnswers = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Redraw = TimeSpan.FromMilliseconds(500);
@@ -48,7 +48,8 @@ internal sealed class LoadRun
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var load = new FillLoad(_plan.Keys);
-        var filling = Task.WhenAll(_connections.Select(connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
+        var filling = Task.WhenAll(_connections.Select(
+            connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
         var (before, since) = (0, Stopwatch.GetTimestamp());
         while (await Task.WhenAny(filling, Task.Delay(Redraw, cancellationToken)) != filling && !cancellationToken.IsCancellationRequested)
         {
@@ -62,10 +63,11 @@ internal sealed class LoadRun
         await filling;
         cancellationToken.ThrowIfCancellationRequested();
         if (load.Acknowledged == _plan.Keys) return;
-        var reason = Total().Reasons is [var most, ..] ? most.Key : "no answer came";
+        var reason = Total().Reasons is [var most, ..] ? most.Key : "no response";
         throw new CommandFailedException(
             ExitCode.NoQuorum,
-            $"{load.Acknowledged} of {_plan.Keys} keys could be written beforehand, and then none for {FillTimeout.TotalSeconds} s: {reason}. Check with `aq status`, and --endpoints.");
+            $"{load.Acknowledged} of {_plan.Keys} keys were written during setup, "
+            + $"then no write succeeded for {FillTimeout.TotalSeconds} s: {reason}. Run `aq status` and check --endpoints.");
     }
 
     private async Task<LoadResult> MeasureAsync(CancellationToken cancellationToken)
@@ -87,7 +89,7 @@ internal sealed class LoadRun
         return new(_plan, Total(), elapsed, open);
     }
 
-    /// <summary>Shows the progress for some time. Ctrl-C ends it early, and the measurements so far are used.</summary>
+    /// <summary>Shows progress for the given duration. Ctrl-C ends the phase early and keeps the measurements so far.</summary>
     private async Task WatchAsync(string phase, TimeSpan duration, CancellationToken cancellationToken)
     {
         var began = Stopwatch.GetTimestamp();
@@ -108,9 +110,4 @@ internal sealed class LoadRun
     }
 }
 
-/// <summary>The result of a benchmark.</summary>
-/// <param name="Plan">The settings.</param>
-/// <param name="Counts">The measurements.</param>
-/// <param name="Elapsed">The duration of the measurement.</param>
-/// <param name="OpenConnections">The number of open connections at the end.</param>
 internal sealed record LoadResult(LoadPlan Plan, LoadCounts Counts, TimeSpan Elapsed, int OpenConnections);

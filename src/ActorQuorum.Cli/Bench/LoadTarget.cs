@@ -45,10 +45,8 @@ internal sealed record LoadPlan
 
     public required string[] Endpoints { get; init; }
 
-    /// <summary>The TLS settings for all endpoints, or null.</summary>
     public TlsClient? Tls { get; init; }
 
-    /// <summary>The user's authentication token, or null.</summary>
     public string? Token { get; init; }
 
     public required Keyspace Keyspace { get; init; }

@@ -3,8 +3,8 @@ using System.Text;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// Reads gRPC's status from the header fields of a response. The connection allows no dynamic table (RFC 7541 §4.2), so every field can be
-/// read without earlier ones.
+/// Reads the gRPC status from the header fields of a response. The connection disables the dynamic table (RFC 7541 §4.2), so each
+/// field can be decoded on its own.
 /// </summary>
 internal static class OutcomeFields
 {
@@ -48,9 +48,7 @@ internal static class OutcomeFields
         return status;
     }
 
-    /// <summary>
-    /// Reads the number. In Huffman code each digit has five bits, so servers normally send one or two digits as plain text.
-    /// </summary>
+    /// <summary>Parses a status code. Huffman coding saves nothing on one or two digits, so servers normally send plain text.</summary>
     private static int Code(ReadOnlySpan<byte> value, bool isCoded)
     {
         if (isCoded) return value is [0x07] ? 0 : Malformed;

@@ -15,7 +15,7 @@ internal sealed class RequestTemplate
 
     private const int GrpcPrefixBytes = 5;
 
-    // The length of a longer text needs more than one byte.
+    // The longest string whose length HPACK encodes in a single byte.
     private const int MaxTextBytes = 126;
 
     private readonly byte[] _message;
@@ -43,17 +43,19 @@ internal sealed class RequestTemplate
     {
         var key = keys.Stored(new string('0', KeyDigits));
 
-        // Use random letters, so that the value cannot be compressed but can be read.
+        // Random letters compress poorly but are still printable.
         var value = new byte[valueBytes];
         var random = new Random(1);
         foreach (ref var letter in value.AsSpan()) letter = (byte)random.Next('a', 'z' + 1);
-        return new("/etcdserverpb.KV/Put", authority, token, isTls, new PutRequest { Key = key, Value = ByteString.CopyFrom(value) }, key.Span);
+        return new(
+            "/etcdserverpb.KV/Put", authority, token, isTls, new PutRequest { Key = key, Value = ByteString.CopyFrom(value) }, key.Span);
     }
 
     public static RequestTemplate Get(Keyspace keys, string authority, bool isSerializable, string? token = null, bool isTls = false)
     {
         var key = keys.Stored(new string('0', KeyDigits));
-        return new("/etcdserverpb.KV/Range", authority, token, isTls, new RangeRequest { Key = key, Serializable = isSerializable }, key.Span);
+        return new(
+            "/etcdserverpb.KV/Range", authority, token, isTls, new RangeRequest { Key = key, Serializable = isSerializable }, key.Span);
     }
 
     /// <summary>Copies a part of the message. The first part must include the whole head.</summary>
@@ -66,11 +68,13 @@ internal sealed class RequestTemplate
 
     private static byte[] HeaderBlockOf(string path, string authority, string? token, bool isTls)
     {
-        // RFC 7541 appendix A: 3 is ":method POST", 6 is ":scheme http", 7 is ":scheme https", and 4, 1 and 31 are the names of the next three.
+        // Static table indexes (RFC 7541 appendix A): 3 is ":method POST", 6 is ":scheme http", 7 is ":scheme https", 4 is ":path", 1
+        // is ":authority" and 31 is "content-type".
         var block = new List<byte> { 0x83, (byte)(isTls ? 0x87 : 0x86), 0x04 };
         AddText(block, path);
         block.Add(0x01);
-        if (authority.Length > MaxTextBytes) throw new CommandFailedException(ExitCode.Usage, $"the address {authority} has more than {MaxTextBytes} characters.");
+        if (authority.Length > MaxTextBytes)
+            throw new CommandFailedException(ExitCode.Usage, $"the address {authority} has more than {MaxTextBytes} characters.");
         AddText(block, authority);
         block.AddRange([0x0f, 31 - 15]);
         AddText(block, "application/grpc");
@@ -78,7 +82,9 @@ internal sealed class RequestTemplate
         AddText(block, "te");
         AddText(block, "trailers");
         if (token is null) return [.. block];
-        if (token.Length > MaxTextBytes) throw new CommandFailedException(ExitCode.Usage, $"the user's name is too long for aq bench: the token has more than {MaxTextBytes} characters.");
+        if (token.Length > MaxTextBytes)
+            throw new CommandFailedException(
+                ExitCode.Usage, $"the user's name is too long for aq bench: the token has more than {MaxTextBytes} characters.");
         block.Add(0x00);
         AddText(block, "authorization");
         AddText(block, token);

@@ -14,10 +14,8 @@ internal abstract class Workload
 {
     private volatile bool _isOver;
 
-    /// <summary>Whether no more requests are sent.</summary>
     public bool IsOver => _isOver;
 
-    /// <summary>Stops sending requests.</summary>
     public void End() => _isOver = true;
 
     /// <summary>Returns the next request, or false if there is none now.</summary>
@@ -28,9 +26,7 @@ internal abstract class Workload
     }
 }
 
-/// <summary>Random keys, without an end.</summary>
-/// <param name="keys">The number of different keys.</param>
-/// <param name="readShare">The share of gets, from 0 to 1.</param>
+/// <summary>An endless workload on random keys. <c>readShare</c> is the fraction of gets, from 0 to 1.</summary>
 internal sealed class RandomLoad(int keys, double readShare) : Workload
 {
     public override bool TryNext(Random random, out LoadKind kind, out int key)
@@ -41,7 +37,7 @@ internal sealed class RandomLoad(int keys, double readShare) : Workload
     }
 }
 
-/// <summary>Puts each key until it is acknowledged, and ends when all are.</summary>
+/// <summary>Writes every key, and retries each write until it is acknowledged.</summary>
 internal sealed class FillLoad(int keys) : Workload
 {
     private readonly ConcurrentQueue<int> _again = new();

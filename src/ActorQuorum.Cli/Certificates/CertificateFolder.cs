@@ -7,18 +7,18 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Cli.Certificates;
 
 /// <summary>
-/// A folder with an authority for development, and the certificates that it has signed. Each has a file for the certificate and one for its
-/// private key. Only this user can read them. Existing files stay.
+/// A folder with a development certificate authority (CA) and the certificates it has signed. Each certificate and each private key
+/// has its own file, readable only by the current user. Existing certificates are never overwritten.
 /// </summary>
 internal sealed class CertificateFolder : IDisposable
 {
-    // Commands on a node's own machine can then always reach it.
+    // Every node certificate includes these hosts, so that commands on the same machine can always connect.
     private static readonly string[] s_ownHosts = ["localhost", "127.0.0.1", "::1"];
 
-    // The authority outlives the certificates, so that they can be renewed.
+    // The CA outlives the certificates, so that they can be renewed.
     private static readonly TimeSpan s_authorityLifetime = TimeSpan.FromDays(3650);
 
-    // The clocks of other machines can be slow, so certificates are valid from a time in the past.
+    // Certificates are backdated because the clocks of other machines may be behind.
     private static readonly TimeSpan s_clockDifference = TimeSpan.FromHours(1);
 
     private readonly DateTimeOffset _from;
@@ -26,10 +26,7 @@ internal sealed class CertificateFolder : IDisposable
     private readonly DevelopmentAuthority _authority;
     private readonly List<string> _created = [];
 
-    /// <summary>Opens a folder, and creates the authority if there is none.</summary>
-    /// <param name="path">The folder.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="lifetime">How long new certificates are valid.</param>
+    /// <summary>Opens the folder, and creates the CA if it does not exist. The lifetime applies to new certificates.</summary>
     /// <exception cref="IOException">The folder cannot be used.</exception>
     public CertificateFolder(string path, DateTimeOffset now, TimeSpan lifetime)
     {
@@ -38,27 +35,27 @@ internal sealed class CertificateFolder : IDisposable
         PrivateFiles.CreateDirectory(Paths.Folder);
         if (File.Exists(Paths.Authority))
         {
-            _authority = new(CertificateFile.ReadOwn(Paths.Authority, Paths.KeyOf(CertificatePaths.AuthorityName), password: null).TargetCertificate);
+            _authority = new(
+                CertificateFile.ReadOwn(Paths.Authority, Paths.KeyOf(CertificatePaths.AuthorityName), password: null).TargetCertificate);
         }
         else
         {
-            _authority = DevelopmentAuthority.Create($"ActorQuorum development {Convert.ToHexString(RandomNumberGenerator.GetBytes(4))}", _from, now + s_authorityLifetime);
+            _authority = DevelopmentAuthority.Create(
+                $"ActorQuorum development {Convert.ToHexString(RandomNumberGenerator.GetBytes(4))}", _from, now + s_authorityLifetime);
             Write(CertificatePaths.AuthorityName, _authority.Certificate);
         }
     }
 
     public CertificatePaths Paths { get; }
 
-    /// <summary>The new files, without the endings.</summary>
+    /// <summary>The names of the newly created files, without extensions.</summary>
     public IReadOnlyList<string> Created => _created;
 
-    /// <summary>Creates the certificate of a node, unless there is one. It is also valid on the node's own machine.</summary>
-    /// <param name="name">The node's name.</param>
-    /// <param name="hosts">The hosts by which others reach the node.</param>
+    /// <summary>Creates a node certificate for the given hosts and localhost, unless it already exists.</summary>
     public void AddNode(string name, params IEnumerable<string> hosts) =>
         Add(name, () => _authority.IssueForNode(name, hosts.Concat(s_ownHosts).Distinct(), _from, _until));
 
-    /// <summary>Creates the certificate of a user, unless there is one.</summary>
+    /// <summary>Creates a user certificate, unless it already exists.</summary>
     public void AddUser(string user) => Add(CertificatePaths.FileOfUser(user), () => _authority.IssueForUser(user, _from, _until));
 
     public void Dispose() => _authority.Dispose();

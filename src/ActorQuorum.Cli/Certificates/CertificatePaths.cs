@@ -3,15 +3,15 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Certificates;
 
-/// <summary>The files in a folder of <c>aq certs</c>.</summary>
-/// <param name="Folder">The whole path of the folder.</param>
+/// <summary>The file paths in a folder created by <c>aq certs</c>.</summary>
+/// <param name="Folder">The full path of the folder.</param>
 internal sealed record CertificatePaths(string Folder)
 {
     public const string AuthorityName = "ca";
 
     public string Authority => CertificateOf(AuthorityName);
 
-    /// <summary>The settings for all nodes of a cluster. They include the name of the node, so that one text fits all.</summary>
+    /// <summary>The TLS settings as HOCON. The node name is a substitution, so all nodes can share the same text.</summary>
     public string Settings
     {
         get
@@ -40,12 +40,14 @@ internal sealed record CertificatePaths(string Folder)
 
     public string KeyOf(string name) => Path.Combine(Folder, name + ".key");
 
-    /// <summary>The line for a shell that sets the variables of a user's commands.</summary>
+    /// <summary>Returns the shell command that exports the TLS environment variables for a user.</summary>
     public string ExportFor(string user)
     {
         var file = FileOfUser(user);
-        return $"export {TlsClient.AuthorityVariable}={Authority} {TlsClient.CertificateVariable}={CertificateOf(file)} {TlsClient.KeyVariable}={KeyOf(file)}";
+        return $"export {TlsClient.AuthorityVariable}={Authority} "
+            + $"{TlsClient.CertificateVariable}={CertificateOf(file)} {TlsClient.KeyVariable}={KeyOf(file)}";
     }
 
-    private static string Quote(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    private static string Quote(string text) =>
+        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }

@@ -3,10 +3,10 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>Parses <c>--endpoints</c> and its variables: a limited number of addresses (host:port), separated by commas.</summary>
+/// <summary>Parses a comma-separated list of host:port addresses from <c>--endpoints</c> or the environment.</summary>
 internal static class EndpointList
 {
-    /// <summary>The variables that replace <c>--endpoints</c>: ours, and the one of etcdctl.</summary>
+    /// <summary>The environment variables to use when <c>--endpoints</c> is omitted, in order of precedence.</summary>
     public static readonly string[] Variables = ["AQ_ENDPOINTS", "ETCDCTL_ENDPOINTS"];
 
     public static readonly string[] Default = ["127.0.0.1:2391", "127.0.0.1:2392", "127.0.0.1:2393"];

@@ -5,17 +5,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <content>Calls that can last for any time. If a node fails, another one is asked.</content>
+/// <content>Long-running calls, which fail over to another node.</content>
 internal sealed partial class EtcdClient
 {
     private static readonly TimeSpan RoundPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Makes a call that the server answers later, for example when a lock is free. It must be possible to repeat it.</summary>
+    /// <summary>Makes a call that the server answers later, for example when a lock is free. The call must be safe to retry.</summary>
     public Task<T> WaitAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
         AskInTurnsAsync(endpoint => endpoint.CallAsync(start, cancellationToken), static () => false, cancellationToken);
 
-    /// <summary>Handles each message of a stream. If a node fails, the stream begins again at another one.</summary>
-    /// <exception cref="CommandFailedException">No node has sent a message for the timeout of this client.</exception>
+    /// <summary>Handles each message of a stream. If a node fails, the stream restarts on another node.</summary>
+    /// <exception cref="CommandFailedException">No node has sent a message within this client's timeout.</exception>
     public Task FollowAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Action<T> handle, CancellationToken cancellationToken)
     {
@@ -35,7 +35,7 @@ internal sealed partial class EtcdClient
             cancellationToken);
     }
 
-    /// <summary>Watches keys. If a node fails, the watch continues at another one.</summary>
+    /// <summary>Watches keys. If a node fails, the watch resumes on another node.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         new ResumedWatch(_group, timeout).ReadAsync(request, cancellationToken);
 
@@ -48,7 +48,8 @@ internal sealed partial class EtcdClient
             {
                 try
                 {
-                    await _group.CheckAnswersAsync(endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
+                    await _group.CheckAnswersAsync(
+                        endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
                     return await call(endpoint);
                 }
                 catch (CallFailedException e) when (e.Failure is not (CallFailure.Refused or CallFailure.WrongEndpoint))

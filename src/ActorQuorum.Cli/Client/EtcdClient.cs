@@ -9,21 +9,23 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Client;
 
 /// <summary>
-/// A client of etcd's v3 API that tries one endpoint after another. It repeats a write only if the first attempt certainly had no effect.
+/// An etcd v3 client that tries the endpoints in order. It retries a write only if the previous attempt is known to have had no
+/// effect.
 /// </summary>
 /// <param name="addresses">The endpoints in the order in which they are tried.</param>
-/// <param name="timeout">The time for all calls together, from now on.</param>
+/// <param name="timeout">The total time allowed for all calls, measured from construction.</param>
 /// <param name="login">The user for all calls, or null.</param>
 /// <param name="tls">TLS for all endpoints, or null.</param>
-internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null) : IDisposable
+internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null)
+    : IDisposable
 {
     /// <summary>etcd's error for a call that needs a user.</summary>
     public const string NoUserMessage = "etcdserver: user name is empty";
 
-    /// <summary>What to do after <see cref="NoUserMessage"/>.</summary>
-    public static readonly string NoUserAdvice = $"The cluster needs a user: give --user, or set {Login.Variable}.";
+    public static readonly string NoUserAdvice = $"The cluster needs a user: pass --user, or set {Login.Variable}.";
 
-    private readonly EndpointGroup _group = new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], login is not null);
+    private readonly EndpointGroup _group = new(
+        [.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], login is not null);
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
 
     public IReadOnlyList<Endpoint> Endpoints => _group.Endpoints;
@@ -39,8 +41,6 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     public Task<RangeResponse> GetAsync(RangeRequest request) =>
         CallAsync((node, options) => node.KV.RangeAsync(request, options), isWrite: false);
 
-    /// <param name="request">The transaction.</param>
-    /// <param name="isWrite">Whether it can write. One that only reads can be repeated.</param>
     public Task<TxnResponse> TxnAsync(TxnRequest request, bool isWrite) =>
         CallAsync((node, options) => node.KV.TxnAsync(request, options), isWrite);
 
@@ -56,9 +56,10 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request) =>
         CallAsync((node, options) => node.Lease.LeaseTimeToLiveAsync(request, options), isWrite: false);
 
-    public Task<LeaseLeasesResponse> LeaseLeasesAsync() => CallAsync((node, options) => node.Lease.LeaseLeasesAsync(new(), options), isWrite: false);
+    public Task<LeaseLeasesResponse> LeaseLeasesAsync() =>
+        CallAsync((node, options) => node.Lease.LeaseLeasesAsync(new(), options), isWrite: false);
 
-    /// <summary>Renews a lease once. This can be repeated like a read.</summary>
+    /// <summary>Renews a lease once. A renewal is as safe to retry as a read.</summary>
     public Task<LeaseKeepAliveResponse> LeaseKeepAliveAsync(long id) =>
         CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options), isWrite: false);
 
@@ -87,26 +88,26 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     public Task<StatusResponse> StatusAsync(Endpoint endpoint) =>
         endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options), Remaining);
 
-    public Task<DumpResponse> DumpAsync(Endpoint endpoint) => endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), Remaining);
+    public Task<DumpResponse> DumpAsync(Endpoint endpoint) =>
+        endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), Remaining);
 
     /// <summary>Logs in, and returns the token; null if the cluster does not use authentication.</summary>
     public async Task<string?> LogInAsync()
     {
-        // This call needs no user, but it logs in like all others.
+        // Any call triggers the login. This one is used because it requires no permissions.
         await MembersAsync();
         return login?.Token;
     }
 
-    /// <summary>Another endpoint, with the same user.</summary>
+    /// <summary>Opens an additional endpoint with the same credentials.</summary>
     public Endpoint Open(string address) => new(address, login, tls, TlsFiles.Names);
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>Sends a request to one endpoint after another until one answers.</summary>
-    /// <param name="start">Starts the call.</param>
-    /// <param name="isWrite">Whether the request can have an effect. It is then repeated only if the first attempt certainly had
-    /// none.</param>
-    /// <exception cref="CommandFailedException">There is no answer, or it is an error.</exception>
+    /// <summary>
+    /// Tries the endpoints in order until one responds. A write is retried only if it is known to have had no effect.
+    /// </summary>
+    /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite)
     {
         try
@@ -119,13 +120,15 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
         }
     }
 
-    /// <summary>Returns the leases of the cluster. They can be used for any time, and the timeout applies to each call.</summary>
+    /// <summary>Returns the lease API. Its timeout applies to each call separately, so it can be used indefinitely.</summary>
     public QuorumLeases Leases() => new(new ClientGateway(_group, timeout));
 
     public static CommandFailedException GiveUp(CallFailedException e) => e.Failure switch
     {
         CallFailure.NoQuorum => new(
-            ExitCode.NoQuorum, $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.", e),
+            ExitCode.NoQuorum,
+            $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",
+            e),
         CallFailure.Refused or CallFailure.WrongEndpoint => new(
             ExitCode.Failed,
             $"{e.Address}: {e.Message}{(e.Message == NoUserMessage ? $". {NoUserAdvice}" : "")}",

@@ -7,7 +7,6 @@ internal static class LoginOption
 {
     extension(Login)
     {
-        /// <summary>The variable that replaces <c>--user</c>.</summary>
         public static string Variable => "AQ_USER";
 
         /// <summary>Parses <c>NAME[:PASSWORD]</c>. Asks for a missing password.</summary>
@@ -17,8 +16,8 @@ internal static class LoginOption
             return new(name, password ?? PasswordPrompt.Ask(name), TimeProvider.System);
         }
 
-        /// <summary>The user in the variable, or null.</summary>
-        public static Login? OfEnvironment() => Environment.GetEnvironmentVariable(Login.Variable) is { Length: > 0 } user ? Login.Parse(user) : null;
+        public static Login? OfEnvironment() =>
+            Environment.GetEnvironmentVariable(Login.Variable) is { Length: > 0 } user ? Login.Parse(user) : null;
 
         /// <summary>Splits <c>NAME[:PASSWORD]</c>. The password can contain colons.</summary>
         public static (string Name, string? Password) Split(string user) =>

@@ -3,21 +3,23 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>Asks for passwords at the terminal. They are not shown.</summary>
+/// <summary>Prompts for passwords on the terminal without echoing them.</summary>
 internal static class PasswordPrompt
 {
-    /// <summary>Asks for the password of the user who logs in.</summary>
+    /// <summary>Asks for the password of the user who is logging in.</summary>
     /// <exception cref="CommandFailedException">There is no terminal.</exception>
     public static string Ask(string user) => Console.IsInputRedirected
-        ? throw new CommandFailedException(ExitCode.Usage, $"no terminal to ask for the password of {user}: give --user {user}:PASSWORD, or set {Login.Variable}.")
+        ? throw new CommandFailedException(
+            ExitCode.Usage, $"no terminal to ask for the password of {user}: pass --user {user}:PASSWORD, or set {Login.Variable}.")
         : Prompt($"Password for {user}: ");
 
-    /// <summary>Asks for a new password twice. Without a terminal, it is the first line of standard input.</summary>
+    /// <summary>Asks for a new password twice. Without a terminal, reads the first line of standard input.</summary>
     /// <exception cref="CommandFailedException">The passwords differ, or standard input is empty.</exception>
     public static string AskForNewPassword(string user)
     {
         if (Console.IsInputRedirected)
-            return Console.ReadLine() ?? throw new CommandFailedException(ExitCode.Usage, $"no password: give {user}:PASSWORD, or the password on standard input.");
+            return Console.ReadLine() ?? throw new CommandFailedException(
+                ExitCode.Usage, $"no password: pass {user}:PASSWORD, or write the password to standard input.");
         var password = Prompt($"New password for {user}: ");
         return Prompt("Repeat the password: ") == password
             ? password
@@ -26,8 +28,9 @@ internal static class PasswordPrompt
 
     private static string Prompt(string text)
     {
-        // Standard output can be redirected to a file.
-        var console = AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error), Interactive = InteractionSupport.Yes });
+        // Prompt on standard error, because standard output may be redirected to a file.
+        var console = AnsiConsole.Create(
+            new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error), Interactive = InteractionSupport.Yes });
         return console.Prompt(new TextPrompt<string>(Markup.Escape(text)).Secret(null).AllowEmpty());
     }
 }

@@ -9,19 +9,16 @@ internal static class TlsFiles
 
     extension(TlsClient)
     {
-        /// <summary>The variable that replaces <c>--cacert</c>.</summary>
         public static string AuthorityVariable => "AQ_CACERT";
 
-        /// <summary>The variable that replaces <c>--cert</c>.</summary>
         public static string CertificateVariable => "AQ_CERT";
 
-        /// <summary>The variable that replaces <c>--key</c>.</summary>
         public static string KeyVariable => "AQ_KEY";
 
-        /// <summary>Trusts the authorities of the machine, and shows no certificate.</summary>
+        /// <summary>Trusts the machine's certificate authorities and presents no client certificate.</summary>
         public static TlsClient Default => TlsClient.Of(Names);
 
-        /// <summary>Reads the files of the options. The variables replace missing options.</summary>
+        /// <summary>Loads the given files, falling back to the environment variable for each omitted option.</summary>
         /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>
         /// <exception cref="CommandFailedException">A file cannot be used.</exception>
         public static TlsClient? Load(string? authority = null, string? certificate = null, string? key = null)
@@ -29,7 +26,10 @@ internal static class TlsFiles
             try
             {
                 return TlsClient.Read(
-                    authority ?? Variable(TlsClient.AuthorityVariable), certificate ?? Variable(TlsClient.CertificateVariable), key ?? Variable(TlsClient.KeyVariable), Names);
+                    authority ?? Variable(TlsClient.AuthorityVariable),
+                    certificate ?? Variable(TlsClient.CertificateVariable),
+                    key ?? Variable(TlsClient.KeyVariable),
+                    Names);
             }
             catch (ArgumentException e)
             {

@@ -4,7 +4,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>A watch that continues on another node if its node fails. It misses no revision.</summary>
+/// <summary>A watch that resumes on another node, without missing a revision, if its node fails.</summary>
 /// <param name="connect">Connects to the cluster.</param>
 /// <param name="timeout">How long to look for another node.</param>
 internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) : IDisposable
@@ -12,10 +12,9 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
     private readonly EtcdClient _etcd = connect();
 
     /// <summary>Prints changes until the watch is cancelled.</summary>
-    /// <param name="request">The keys to watch, and the first revision.</param>
-    /// <param name="print">Called for each response that has events.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <exception cref="CommandFailedException">The watch was refused, its next revision was compacted, or no other node could continue it.</exception>
+    /// <exception cref="CommandFailedException">
+    /// The watch was refused, its next revision was compacted, or no other node could resume it.
+    /// </exception>
     public async Task<int> RunAsync(WatchCreateRequest request, Action<WatchResponse> print, CancellationToken cancellationToken)
     {
         if (request.StartRevision == 0)
@@ -32,11 +31,14 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
         }
         catch (CallFailedException e)
         {
-            throw e.Failure == CallFailure.NoQuorum ? new(ExitCode.NoQuorum, e.Message, e) : new CommandFailedException(ExitCode.Failed, $"{e.Address}: {e.Message}", e);
+            throw e.Failure == CallFailure.NoQuorum
+                ? new(ExitCode.NoQuorum, e.Message, e)
+                : new CommandFailedException(ExitCode.Failed, $"{e.Address}: {e.Message}", e);
         }
         catch (CompactedException e)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
+            throw new CommandFailedException(
+                ExitCode.Failed, $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
         }
     }
 

@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Commands.Nodes;
 
 namespace ActorQuorum.Cli.Clusters;
 
-/// <summary>One node of a local cluster, in its own process. The process ends together with this one.</summary>
+/// <summary>One node of a local cluster, in its own process. The child process exits when this process does.</summary>
 internal sealed class ChildNode
 {
     private readonly string _name;
@@ -24,12 +24,12 @@ internal sealed class ChildNode
         _log = log;
     }
 
-    /// <summary>Completes with the exit code after all output was passed on.</summary>
+    /// <summary>Completes with the exit code after all output has been relayed.</summary>
     public Task<int> Exited => _exited.Task;
 
     /// <summary>
-    /// Starts the process on its own thread. The thread lives as long as the process, because Linux signals the parent's death when that
-    /// thread ends.
+    /// Starts the process from a dedicated thread. The thread must outlive the process, because Linux sends the parent-death signal
+    /// when the creating thread exits.
     /// </summary>
     public void Start() => new Thread(RunToEnd) { IsBackground = true, Name = _name }.Start();
 
@@ -92,7 +92,8 @@ internal sealed class ChildNode
 
     private ProcessStartInfo StartInfo()
     {
-        var start = ThisProgram.StartInfo(["run", "-c", _files.ConfigOf(_name), RunCommand.FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
+        var start = ThisProgram.StartInfo(
+            ["run", "-c", _files.ConfigOf(_name), RunCommand.FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
@@ -108,7 +109,7 @@ internal sealed class ChildNode
         }
         catch (IOException)
         {
-            // The process has already ended.
+            // The process has already exited.
         }
     }
 
@@ -119,7 +120,7 @@ internal sealed class ChildNode
     }
 
     private void ReportDeath(int exitCode) => _log.Say(
-        "WRN", $"{_name} has ended ({Describe(exitCode)}). Start it again with: {_files.CommandFor("start", _name)}");
+        "WRN", $"{_name} has exited ({Describe(exitCode)}). Start it again with: {_files.CommandFor("start", _name)}");
 
     // .NET reports a signal as 128 + signal, like a shell.
     private static string Describe(int exitCode) => exitCode switch

@@ -5,8 +5,8 @@ using System.Text;
 namespace ActorQuorum.Cli.Clusters;
 
 /// <summary>
-/// Sends requests from other commands to a running <c>aq cluster</c>. Each request is one line on a named pipe that only the same user can open.
-/// The answer is an empty line, or the reason why the request was refused.
+/// Sends requests from other commands to a running <c>aq cluster</c>. Each request is one line on a named pipe that only the same
+/// user can open. The response is an empty line on success, or an error message.
 /// </summary>
 internal static class ClusterControl
 {
@@ -14,35 +14,33 @@ internal static class ClusterControl
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Handles requests, one after another, until cancelled.</summary>
-    /// <param name="directory">The data directory of the cluster.</param>
-    /// <param name="handle">Handles a request. Returns an empty string, or the reason why the request was refused.</param>
-    /// <param name="cancellationToken">Stops listening.</param>
     /// <exception cref="IOException">The pipe cannot be created.</exception>
     public static async Task ListenAsync(string directory, Func<string, Task<string>> handle, CancellationToken cancellationToken)
     {
         while (true)
         {
             await using var pipe = new NamedPipeServerStream(
-                NameOf(directory), PipeDirection.InOut, 1, PipeTransmissionMode.Byte, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
+                NameOf(directory), PipeDirection.InOut, 1, PipeTransmissionMode.Byte,
+                PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
             try
             {
                 await pipe.WaitForConnectionAsync(cancellationToken);
-                if (await ReadAsync(pipe, cancellationToken) is { } request) await WriteAsync(pipe, await handle(request), cancellationToken);
+                if (await ReadAsync(pipe, cancellationToken) is { } request)
+                    await WriteAsync(pipe, await handle(request), cancellationToken);
             }
             catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
             {
-                // The other command has ended, or belongs to another user.
+                // The other command has exited, or belongs to another user.
             }
         }
     }
 
     /// <summary>Sends a request, and waits until it is done.</summary>
-    /// <param name="directory">The data directory of the cluster.</param>
-    /// <param name="request">The request.</param>
-    /// <exception cref="CommandFailedException">No cluster runs with this directory, or it refused the request.</exception>
+    /// <exception cref="CommandFailedException">No cluster is running in this directory, or it refused the request.</exception>
     public static async Task SendAsync(string directory, string request)
     {
-        await using var pipe = new NamedPipeClientStream(".", NameOf(directory), PipeDirection.InOut, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
+        await using var pipe = new NamedPipeClientStream(
+            ".", NameOf(directory), PipeDirection.InOut, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
         string? refusal;
         try
         {
@@ -53,7 +51,9 @@ internal static class ClusterControl
         catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"no `aq cluster` of this user runs with {directory}. Start one, or name its directory with --data-dir.", e);
+                ExitCode.Failed,
+                $"no `aq cluster` of this user is running in {directory}. Start one, or specify its directory with --data-dir.",
+                e);
         }
 
         if (refusal.Length > 0) throw new CommandFailedException(ExitCode.Failed, refusal);

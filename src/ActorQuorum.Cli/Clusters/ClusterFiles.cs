@@ -5,8 +5,8 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Cli.Clusters;
 
 /// <summary>
-/// The data directory of a local cluster. <c>cluster.conf</c> names the members. <c>n1.conf</c> and so on are the files of the nodes, and
-/// <c>n1/</c> and so on their data. Existing files are never changed.
+/// The data directory of a local cluster. <c>cluster.conf</c> lists the members. Each node has a configuration file (<c>n1.conf</c>)
+/// and a data directory (<c>n1/</c>). Existing files are never changed.
 /// </summary>
 internal sealed class ClusterFiles
 {
@@ -23,7 +23,6 @@ internal sealed class ClusterFiles
 
     public static ClusterFiles In(string directory) => new(Path.GetFullPath(directory));
 
-    /// <summary>The full path of the directory.</summary>
     public string Location => _directory;
 
     public string ConfigOf(string name) => Path.Combine(_directory, name + ".conf");
@@ -43,10 +42,10 @@ internal sealed class ClusterFiles
 
     private string SharedConfig => Path.Combine(_directory, "cluster.conf");
 
-    /// <summary>Returns the members in the files. Writes the files if they do not exist.</summary>
-    /// <param name="nodes">The number of nodes; null for the number in the files, or three.</param>
-    /// <param name="basePort">The base port; null for the one in the files, or the default.</param>
-    /// <param name="tls">Whether a new cluster gets certificates.</param>
+    /// <summary>
+    /// Reads the members from the configuration files, creating the files first if needed. A null argument means the value in the
+    /// existing files, or the default for a new cluster.
+    /// </summary>
     /// <exception cref="CommandFailedException">The files describe a different cluster.</exception>
     public IReadOnlyList<MemberOptions> WriteOrRead(int? nodes, int? basePort, bool tls = false)
     {
@@ -77,7 +76,7 @@ internal sealed class ClusterFiles
             foreach (var member in members)
                 File.WriteAllText(ConfigOf(member.Name), NodeConfig(member.Name));
 
-            // Rename cluster.conf last, so that all files exist if it does.
+            // Move cluster.conf into place last, so that its presence implies that all other files exist.
             var aside = SharedConfig + ".new";
             File.WriteAllText(aside, MembersConfig(members) + (tls ? CreateCertificates(members) : ""));
             File.Move(aside, SharedConfig);
@@ -85,7 +84,9 @@ internal sealed class ClusterFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"cannot write the cluster's files to {_directory}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.", e);
+                ExitCode.Failed,
+                $"cannot write the cluster's files to {_directory}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.",
+                e);
         }
     }
 
@@ -100,7 +101,8 @@ internal sealed class ClusterFiles
 
     private static string MembersConfig(List<MemberOptions> members)
     {
-        var text = new StringBuilder("# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n")
+        var text = new StringBuilder(
+                "# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n")
             .Append("actorquorum.cluster {\n  id = \"local\"\n  members {\n");
         foreach (var member in members)
             text.Append(FormattableString.Invariant($"    {member.Name} {{ peer = \"{member.Peer}\", client = \"{member.Client}\" }}\n"));
@@ -109,7 +111,9 @@ internal sealed class ClusterFiles
 
     private string NodeConfig(string name)
     {
-        var data = Path.Combine(_directory, name).Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+        var data = Path.Combine(_directory, name)
+            .Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal);
         return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{data}\" }}\n";
     }
 

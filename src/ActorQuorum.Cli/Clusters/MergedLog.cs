@@ -5,7 +5,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// <summary>Merges the logs of a local cluster. Each line has the name and colour of its node.</summary>
 internal sealed class MergedLog
 {
-    /// <summary>The name for lines of the <c>cluster</c> command itself.</summary>
+    /// <summary>Shown instead of a node name on messages from the <c>cluster</c> command itself.</summary>
     private const string Own = "--";
 
     private readonly Lock _lock = new();
@@ -17,7 +17,6 @@ internal sealed class MergedLog
         Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
     }
 
-    /// <summary>Prints a line of the <c>cluster</c> command itself.</summary>
     public void Say(string mark, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), mark, Own, text));
 
     private void Write(LogLine line)

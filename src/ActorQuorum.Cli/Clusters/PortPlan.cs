@@ -30,7 +30,8 @@ internal readonly record struct PortPlan(int BasePort)
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
-                $"port {endpoint.Port} ({use}) is in use: stop the program that listens there, or choose other ports with --base-port and another --data-dir. Nothing was started.",
+                $"port {endpoint.Port} ({use}) is in use: stop the program that is using it, "
+                + "or choose other ports with --base-port and another --data-dir. Nothing was started.",
                 e);
         }
     }

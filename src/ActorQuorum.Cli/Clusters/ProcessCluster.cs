@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// <summary>Runs all nodes of a cluster on this machine, each in its own process, and merges their logs.</summary>
 internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, ClusterFiles files, bool debug)
 {
-    // A node should end within two seconds, but a busy machine needs more. After this time, it is killed.
+    // A node normally exits within two seconds, but takes longer on a busy machine. It is killed after this timeout.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly MergedLog _log = new();
@@ -17,7 +17,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
     private readonly Dictionary<string, ChildNode> _children = [];
     private bool _isStopping;
 
-    /// <summary>Runs until it is asked to stop, or until all nodes have ended.</summary>
+    /// <summary>Runs until it is asked to stop, or until all nodes have exited.</summary>
     public async Task<int> RunAsync()
     {
         foreach (var member in members)
@@ -37,7 +37,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         if (await Task.WhenAny(stop.Requested, allExited) == allExited)
         {
             await allExited;
-            throw new CommandFailedException(ExitCode.Failed, "all nodes have ended.");
+            throw new CommandFailedException(ExitCode.Failed, "all nodes have exited.");
         }
 
         _log.Say("INF", "stopping all nodes");
@@ -64,7 +64,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         await Task.WhenAny(allExited, Task.Delay(StopTimeout));
     }
 
-    /// <summary>Completes when no node is left. Nodes can be started again in the meantime.</summary>
+    /// <summary>Completes when all nodes have exited, including any that were restarted while waiting.</summary>
     private async Task AllExitedAsync()
     {
         while (true)
@@ -84,7 +84,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         }
         catch (OperationCanceledException)
         {
-            // The cluster stops.
+            // The cluster is stopping.
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -92,14 +92,16 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         }
     }
 
-    /// <summary>Carries out <c>kill NODE</c> or <c>start NODE</c>. Returns why it was refused, or an empty text.</summary>
+    /// <summary>Executes <c>kill NODE</c> or <c>start NODE</c>. Returns an error message, or an empty string on success.</summary>
     private async Task<string> HandleAsync(string request)
     {
         var (verb, name) = request.Split(' ', 2) is [var first, var second] ? (first, second) : (request, "");
         ChildNode? child;
         lock (_lock)
         {
-            if (!_children.TryGetValue(name, out child)) return $"the cluster has no node '{name}'. Its nodes are {string.Join(", ", _children.Keys.Order(StringComparer.Ordinal))}.";
+            if (!_children.TryGetValue(name, out child))
+                return $"the cluster has no node '{name}'. "
+                    + $"Its nodes are {string.Join(", ", _children.Keys.Order(StringComparer.Ordinal))}.";
             var isRunning = !child.Exited.IsCompleted;
             if (verb == "start")
             {
@@ -133,7 +135,9 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         if (files.Certificates is { } certificates) Console.WriteLine($"  {certificates.ExportFor(ClusterFiles.User)}");
         foreach (string[] words in (string[][])[["put", "greeting", "hello"], ["get", "greeting"], ["status"]])
             Console.WriteLine("  " + ThisProgram.TypedLine([.. words, .. tail]));
-        var options = files.Certificates is null ? "" : $"--cacert ${TlsClient.AuthorityVariable} --cert ${TlsClient.CertificateVariable} --key ${TlsClient.KeyVariable} ";
+        var options = files.Certificates is null
+            ? ""
+            : $"--cacert ${TlsClient.AuthorityVariable} --cert ${TlsClient.CertificateVariable} --key ${TlsClient.KeyVariable} ";
         Console.WriteLine($"  etcdctl {options}--endpoints {endpoints} get greeting");
         Console.WriteLine($"  {files.CommandFor("kill", "n1")}");
         Console.WriteLine("q + Enter or Ctrl-C stops all nodes.");

@@ -9,7 +9,7 @@ internal static class DumpFields
 {
     private const string PeerPrefix = "to ";
 
-    /// <summary>Returns the fields of a node. All nodes have the same names.</summary>
+    /// <summary>Returns the display names and values of a node's fields.</summary>
     public static IEnumerable<(string Name, string Value)> Of(DumpResponse dump) =>
     [
         ("id", Show.Id(dump.Header.MemberId)),
@@ -34,7 +34,7 @@ internal static class DumpFields
     /// <summary>Whether a field is about the connection to a member.</summary>
     public static bool IsPeer(string name) => name.StartsWith(PeerPrefix, StringComparison.Ordinal);
 
-    /// <summary>Returns the leader's data about a follower.</summary>
+    /// <summary>Returns the leader's view of a follower.</summary>
     public static IEnumerable<(string Name, string Value)> Of(Follower follower, long lastIndex) =>
     [
         ("match", Number(follower.MatchIndex)),
@@ -46,7 +46,9 @@ internal static class DumpFields
     ];
 
     private static string Sending(Peer peer) =>
-        peer.Connected ? string.Create(CultureInfo.InvariantCulture, $"{peer.QueuedMessages} queued, {Show.Size(peer.QueuedBytes)}") : "not connected";
+        peer.Connected
+            ? string.Create(CultureInfo.InvariantCulture, $"{peer.QueuedMessages} queued, {Show.Size(peer.QueuedBytes)}")
+            : "not connected";
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 

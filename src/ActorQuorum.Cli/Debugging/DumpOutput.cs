@@ -29,7 +29,8 @@ internal static class DumpOutput
         }
 
         if (dumps.Length == 1) return;
-        foreach (var silent in dumps.Where(dump => dump.Dump is null)) Console.WriteLine($"{silent.Name} at {silent.Address}: {silent.Reason}");
+        foreach (var silent in dumps.Where(dump => dump.Dump is null))
+            Console.WriteLine($"{silent.Name} at {silent.Address}: {silent.Reason}");
     }
 
     private static Table NodeTable(NodeDump[] answers)
@@ -38,7 +39,8 @@ internal static class DumpOutput
         table.AddRow(["endpoint", .. answers.Select(dump => Markup.Escape(dump.Address))]);
         var fields = answers.Select(dump => DumpFields.Of(dump.Dump!).ToArray()).ToArray();
         foreach (var name in Names(fields))
-            table.AddRow([Markup.Escape(name), .. fields.Select(of => Cell(name, of.FirstOrDefault(field => field.Name == name).Value ?? ""))]);
+            table.AddRow(
+                [Markup.Escape(name), .. fields.Select(of => Cell(name, of.FirstOrDefault(field => field.Name == name).Value ?? ""))]);
         return table;
     }
 
@@ -65,7 +67,9 @@ internal static class DumpOutput
 
     private static Table FollowerTable(DumpResponse leader)
     {
-        var rows = leader.Followers.Select(follower => (follower.Name, Fields: DumpFields.Of(follower, leader.LastIndex).ToArray())).ToArray();
+        var rows = leader.Followers
+            .Select(follower => (follower.Name, Fields: DumpFields.Of(follower, leader.LastIndex).ToArray()))
+            .ToArray();
         var table = Tables.Create(["follower", .. rows[0].Fields.Select(field => field.Name)]);
         foreach (var (name, fields) in rows) table.AddRow([Markup.Escape(name), .. fields.Select(field => Cell(field.Name, field.Value))]);
         return table;

@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Cli.Keys;
 
 /// <summary>
-/// A namespace for keys. The default namespace has no prefix, so etcd's clients see the same keys. All other namespaces begin with the byte
-/// 255. No text key begins with it, so these keys are outside every range of the default namespace.
+/// A namespace for keys. The default namespace has no prefix, so etcd clients see the same keys. Keys in any other namespace begin
+/// with the byte 255. No text key begins with that byte, so they never fall within a range of the default namespace.
 /// </summary>
 internal sealed class Keyspace
 {
@@ -34,11 +34,11 @@ internal sealed class Keyspace
         ? Default
         : new(ByteString.CopyFrom([Reserved, .. System.Text.Encoding.ASCII.GetBytes(name), NameEnd]));
 
-    /// <summary>Parses <c>--namespace</c>.</summary>
     public static Keyspace Parse(ArgumentResult result)
     {
         var name = result.Tokens[0].Value;
-        if (name.Length is > 0 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')) return Named(name);
+        if (name.Length is > 0 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
+            return Named(name);
         result.AddError($"--namespace '{name}': a name has 1 to {MaxNameLength} letters, digits, dots, dashes and underscores.");
         return Default;
     }
@@ -46,13 +46,16 @@ internal sealed class Keyspace
     public ByteString Stored(string key) => IsDefault ? ByteString.CopyFromUtf8(key) : Join(key);
 
     /// <summary>Returns the key without the prefix of the namespace.</summary>
-    public ByteString Shown(ByteString stored) => stored.Span.StartsWith(_prefix.Span) ? ByteString.CopyFrom(stored.Span[_prefix.Length..]) : stored;
+    public ByteString Shown(ByteString stored) =>
+        stored.Span.StartsWith(_prefix.Span) ? ByteString.CopyFrom(stored.Span[_prefix.Length..]) : stored;
 
     /// <summary>Returns the range of stored keys for the arguments of a command.</summary>
-    public (ByteString First, ByteString End) Range(string key, string? end, bool isPrefix, bool isFromKey) => (end, isPrefix, isFromKey) switch
+    public (ByteString First, ByteString End) Range(
+        string key, string? end, bool isPrefix, bool isFromKey) => (end, isPrefix, isFromKey) switch
     {
         (null, false, false) => (Stored(NotEmpty(key)), ByteString.Empty),
-        ("", false, false) => throw new CommandFailedException(ExitCode.Usage, "RANGE_END is empty: omit it for a single key, or use --from-key for all keys from KEY on."),
+        ("", false, false) => throw new CommandFailedException(
+            ExitCode.Usage, "RANGE_END is empty: omit it for a single key, or use --from-key for all keys from KEY on."),
         (not null, false, false) => (FirstAtLeast(key), Stored(end)),
         (null, true, false) => key.Length == 0 ? (FirstAtLeast(key), End) : (Stored(key), KeyRange.EndOfPrefix(Stored(key))),
         (null, false, true) => (FirstAtLeast(key), End),
@@ -65,7 +68,7 @@ internal sealed class Keyspace
     private ByteString FirstAtLeast(string key) => key.Length == 0 && IsDefault ? FirstKey : Stored(key);
 
     private static string NotEmpty(string key) =>
-        key.Length > 0 ? key : throw new CommandFailedException(ExitCode.Usage, "KEY is empty: give a key, or --prefix for all keys.");
+        key.Length > 0 ? key : throw new CommandFailedException(ExitCode.Usage, "KEY is empty: pass a key, or --prefix for all keys.");
 
     private ByteString Join(string key) => ByteString.CopyFrom([.. _prefix.Span, .. System.Text.Encoding.UTF8.GetBytes(key)]);
 }

@@ -38,7 +38,8 @@ internal static class LeaseSyntax
         CustomParser = result =>
         {
             var text = result.Tokens[0].Value;
-            if (HoconUnits.TryParseDuration(text.Length > 0 && char.IsAsciiDigit(text[^1]) ? text + "s" : text, out var time) && time > TimeSpan.Zero)
+            if (HoconUnits.TryParseDuration(text.Length > 0 && char.IsAsciiDigit(text[^1]) ? text + "s" : text, out var time)
+                && time > TimeSpan.Zero)
                 return (long)Math.Ceiling(time.TotalSeconds);
             result.AddError($"'{text}' is not a duration such as 10s, 2m or 1h.");
             return 0;
@@ -53,7 +54,8 @@ internal static class LeaseSyntax
     private static long? Parse(string word)
     {
         var isNegative = word.StartsWith('-');
-        if (!ulong.TryParse(isNegative ? word[1..] : word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)) return null;
+        if (!ulong.TryParse(isNegative ? word[1..] : word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id))
+            return null;
         return id == 0 || id > long.MaxValue ? null : isNegative ? -(long)id : (long)id;
     }
 

@@ -15,11 +15,14 @@ internal sealed class PutSyntax
         Description = "The new value. Put it after -- if it begins with a dash.", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string?> _file = new("--file") { Description = "Read the value from this file; - is standard input.", HelpName = "FILE" };
+    private readonly Option<string?> _file = new("--file")
+    {
+        Description = "Read the value from this file; - is standard input.", HelpName = "FILE",
+    };
     private readonly Option<bool> _previous = new("--prev-kv") { Description = "Print the previous key and value." };
     private readonly Option<bool> _ignoreValue = new("--ignore-value") { Description = "Keep the value, and change only the revision." };
 
-    private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Delete the key when this lease ends.");
+    private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Delete the key when this lease expires.");
     private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the lease of the key." };
 
     public void AddTo(Command command)
@@ -53,7 +56,8 @@ internal sealed class PutSyntax
         ({ } text, null, false) => ByteString.CopyFromUtf8(text),
         (null, { } path, false) => Content(path),
         (null, null, true) => ByteString.Empty,
-        (null, null, false) => throw new CommandFailedException(ExitCode.Usage, "put needs a VALUE, or --file with the name of a file (- for standard input)."),
+        (null, null, false) => throw new CommandFailedException(
+            ExitCode.Usage, "put needs a VALUE, or --file with the name of a file (- for standard input)."),
         _ => throw new CommandFailedException(ExitCode.Usage, "use only one of VALUE, --file and --ignore-value."),
     };
 

@@ -20,11 +20,11 @@ internal sealed class RangeSyntax
     private readonly Option<long> _revision = new("--rev") { Description = "Read this revision of the store.", HelpName = "REVISION" };
     private readonly Option<string?> _sortBy = new("--sort-by") { Description = "The sort key [default: key]." };
     private readonly Option<string?> _order = new("--order") { Description = "The sort order [default: ascend]." };
-    private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Without values." };
+    private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Print only the keys." };
     private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
     private readonly Option<bool> _serializable = new("--serializable")
     {
-        Description = "Read the node's own state. It can be old, but this works without a majority.",
+        Description = "Read the node's local state, which may be stale. Works without a majority.",
     };
 
     public RangeSyntax()

@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Keys;
 /// <summary>The arguments and options for one key or a range of keys.</summary>
 internal sealed class SpanSyntax
 {
-    private readonly Argument<string> _key = new("KEY") { Description = "The key, or with --prefix the start of the keys (\"\" for all)." };
+    private readonly Argument<string> _key = new("KEY") { Description = "The key, or the key prefix with --prefix (\"\" for all)." };
     private readonly Argument<string?> _end = new("RANGE_END")
     {
         Description = "The end of the range. This key is not included.", Arity = ArgumentArity.ZeroOrOne,

@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Nodes;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>A command that runs under a lock. It gets the signals of this process. If the lock is about to be lost, it is ended.</summary>
+/// <summary>Runs a command under a lock. Forwards signals to the command, and terminates it if the lock is about to be lost.</summary>
 internal static partial class GuardedProcess
 {
     private const int HangUp = 1;
@@ -13,7 +13,7 @@ internal static partial class GuardedProcess
     private const int Quit = 3;
     private const int Terminate = 15;
 
-    // As in a shell.
+    // The exit code that shells use for "command not found".
     private const int CannotStart = 127;
 
     /// <returns>The exit code of the command.</returns>
@@ -32,7 +32,7 @@ internal static partial class GuardedProcess
             throw new CommandFailedException(CannotStart, $"cannot run {command[0]}: {e.Message}", e);
         }
 
-        // Ctrl-C reaches all processes in the terminal's foreground, so the command has it already.
+        // The terminal sends Ctrl-C to all foreground processes, so forwarding it would deliver it twice.
         var hasKeyboard = Terminal.IsForeground();
         using var interrupt = Forward(PosixSignal.SIGINT, hasKeyboard ? null : Interrupt, process);
         using var quit = Forward(PosixSignal.SIGQUIT, hasKeyboard ? null : Quit, process);
@@ -44,11 +44,12 @@ internal static partial class GuardedProcess
         return session.Lease.AtRisk.IsCancellationRequested ? throw session.Lost() : process.ExitCode;
     }
 
-    private static PosixSignalRegistration Forward(PosixSignal signal, int? number, Process process) => PosixSignalRegistration.Create(signal, context =>
-    {
-        context.Cancel = true;
-        if (number is { } known) Send(process, known);
-    });
+    private static PosixSignalRegistration Forward(PosixSignal signal, int? number, Process process) =>
+        PosixSignalRegistration.Create(signal, context =>
+        {
+            context.Cancel = true;
+            if (number is { } known) Send(process, known);
+        });
 
     private static void Send(Process process, int signal)
     {

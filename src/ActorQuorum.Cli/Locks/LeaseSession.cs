@@ -9,12 +9,13 @@ using Grpc.Core;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Holds a lock or leads an election until it is disposed, the process is asked to stop, or the lease is lost.</summary>
-/// <param name="connect">Creates a client with the given time for its calls.</param>
+/// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of the lease.</summary>
+/// <param name="connect">Creates a client with the given timeout.</param>
 /// <param name="client">The client that renews the lease.</param>
 /// <param name="lease">The lease of the key.</param>
-/// <param name="what">The name in errors, for example <c>the lock backup</c>.</param>
-internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string what) : IAsyncDisposable
+/// <param name="what">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
+internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string what)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_silentTime = TimeSpan.FromSeconds(1);
@@ -22,9 +23,6 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
 
     public RenewedLease Lease => lease;
 
-    /// <param name="connect">Creates a client with the given time for its calls.</param>
-    /// <param name="timeToLive">How long the lock survives this process.</param>
-    /// <param name="what">The name in errors, for example <c>the lock backup</c>.</param>
     public static async Task<LeaseSession> StartAsync(Func<TimeSpan, EtcdClient> connect, TimeSpan timeToLive, string what)
     {
         var client = connect(timeToLive);
@@ -39,13 +37,8 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
         }
     }
 
-    /// <summary>Waits until this client has the lock, or leads. If that takes longer than a moment, it prints the reason.</summary>
-    /// <param name="keys">The namespace.</param>
-    /// <param name="name">The name of the lock or the election.</param>
-    /// <param name="call">Calls the service, which answers when this client has its turn.</param>
-    /// <param name="keyOf">Returns the client's key in the answer.</param>
-    /// <param name="limit">How long to wait.</param>
-    /// <returns>The key as it was read afterwards, or null if the process was asked to stop.</returns>
+    /// <summary>Waits until this client acquires the lock or wins the election. Prints the reason if the wait is long.</summary>
+    /// <returns>This client's key, read back from the store, or null if the process was asked to stop.</returns>
     public async Task<RangeResponse?> WinAsync<T>(
         Keyspace keys, string name, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> call, Func<T, ByteString> keyOf, TimeSpan limit)
     {
@@ -53,7 +46,7 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
         stop.CancelAfter(limit);
         using var won = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
 
-        // Nobody waits for the explanation, because the node that it asks can hang.
+        // Not awaited, because the node that ExplainAsync queries may hang.
         _ = ExplainAsync(keys, name, won.Token);
         try
         {
@@ -97,7 +90,8 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
             request.Limit = WaitReason.MaximumKeys;
             using var etcd = connect(s_readTimeout);
             var candidates = (await etcd.GetAsync(request)).Kvs;
-            if (!won.IsCancellationRequested && WaitReason.Find(candidates, lease.Id, keys, what) is { } reason) CommandLine.WriteError(reason);
+            if (!won.IsCancellationRequested && WaitReason.Find(candidates, lease.Id, keys, what) is { } reason)
+                CommandLine.WriteError(reason);
         }
         catch (CommandFailedException)
         {

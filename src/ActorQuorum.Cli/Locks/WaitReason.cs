@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Explains why a client waits for a lock or an election.</summary>
+/// <summary>Explains why a client is waiting for a lock or an election.</summary>
 internal static class WaitReason
 {
     public const int MaximumKeys = 100;
@@ -13,18 +13,16 @@ internal static class WaitReason
     private const int MaxHolderLength = 256;
 
     /// <summary>Returns the reason, or null if no other client has the lock.</summary>
-    /// <param name="candidates">The keys below the name, in the order of their creation.</param>
-    /// <param name="lease">The lease of this client.</param>
-    /// <param name="keys">The namespace.</param>
-    /// <param name="what">The lock or the election, for example <c>the lock backup</c>.</param>
+    /// <remarks>The candidates must be sorted by creation revision.</remarks>
     public static string? Find(IEnumerable<KeyValue> candidates, long lease, Keyspace keys, string what)
     {
         var before = candidates.TakeWhile(candidate => candidate.Lease != lease).ToList();
         if (before.Find(key => key.Lease == 0) is { } ordinary)
-            return $"waiting for {what}: the key {Shown(ordinary)} is in the way. It has no lease, so it does not expire: delete it, or choose another name.";
+            return $"waiting for {what}: the key {Shown(ordinary)} is blocking it. "
+                + "It has no lease, so it does not expire: delete it, or choose another name.";
         if (before is not [var holder, ..]) return null;
         var who = holder.Value.IsEmpty ? "" : $" ({PairTable.Text(holder.Value, MaxHolderLength)})";
-        return $"waiting for {what}, which {Shown(holder)}{who} has";
+        return $"waiting for {what}, held by {Shown(holder)}{who}";
 
         string Shown(KeyValue key) => keys.Shown(key.Key).ToStringUtf8();
     }

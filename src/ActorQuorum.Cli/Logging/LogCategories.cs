@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>The sources of log events that belong to each setting in <c>logging.levels</c>.</summary>
 internal static class LogCategories
 {
-    /// <summary>Returns the sources with their own level. A source includes all that begin with its name.</summary>
+    /// <summary>Returns the sources whose level is overridden. Source names match by prefix.</summary>
     public static IEnumerable<(string Source, LogEventLevel Level)> Of(CategoryLevels levels)
     {
         (string Source, LogLevel? Level)[] categories =

@@ -3,10 +3,7 @@ using System.Globalization;
 namespace ActorQuorum.Cli.Logging;
 
 /// <summary>One line of a node's log: <c>HH:mm:ss.fff MRK name text</c>.</summary>
-/// <param name="Time">The time, as printed.</param>
-/// <param name="Mark">Three letters for the level, or <see cref="RoleMark"/>.</param>
-/// <param name="Node">The name of the node.</param>
-/// <param name="Text">The message.</param>
+/// <remarks><c>Mark</c> is a three-letter level, or <see cref="RoleMark"/>.</remarks>
 internal readonly record struct LogLine(string Time, string Mark, string Node, string Text)
 {
     /// <summary>Marks a change of role, so that it is easy to find.</summary>

@@ -19,7 +19,7 @@ internal sealed class LogLineFormatter(bool coloured) : ITextFormatter
             output.WriteLine("  " + exception.ToString().ReplaceLineEndings(output.NewLine + "  "));
     }
 
-    /// <summary>Formats the message. Serilog would put quotes around strings.</summary>
+    /// <summary>Formats the message without the quotes that Serilog normally puts around strings.</summary>
     private static string Message(LogEvent logEvent, string ownName)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);

@@ -13,9 +13,7 @@ internal static class NodeLog
 {
     public static Logger Create(NodeOptions options, bool debug) => Create(options.Logging, () => options.Name, debug);
 
-    /// <param name="logging">The settings.</param>
-    /// <param name="name">Returns the currently known name of the node. A name in the message has priority.</param>
-    /// <param name="debug">Whether to log debug messages.</param>
+    /// <remarks><paramref name="name"/> supplies the node name for events that do not have their own.</remarks>
     public static Logger Create(LoggingOptions logging, Func<string> name, bool debug)
     {
         var log = new LoggerConfiguration()
@@ -29,7 +27,8 @@ internal static class NodeLog
         {
             WriteTo(log, to => to.File(
                 FormatterOf(file.Format, coloured: false), file.Path,
-                fileSizeLimitBytes: file.SizeLimitBytes, rollOnFileSizeLimit: true, retainedFileCountLimit: file.Keep, hooks: new PrivateLogFiles()));
+                fileSizeLimitBytes: file.SizeLimitBytes, rollOnFileSizeLimit: true, retainedFileCountLimit: file.Keep,
+                hooks: new PrivateLogFiles()));
         }
 
         return log.CreateLogger();

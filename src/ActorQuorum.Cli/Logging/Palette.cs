@@ -42,7 +42,7 @@ internal static class Palette
 
     private static string NodeColour(string node)
     {
-        // Each name always has the same colour. n1, n2 and n3 have different ones.
+        // A stable hash gives a name the same colour in every process, and gives n1, n2 and n3 different colours.
         var hash = 0;
         foreach (var letter in node)
             hash = ((hash * 31) + letter) & int.MaxValue;

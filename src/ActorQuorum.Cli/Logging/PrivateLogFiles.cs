@@ -4,7 +4,10 @@ using Serilog.Sinks.File;
 
 namespace ActorQuorum.Cli.Logging;
 
-/// <summary>Gives new log files a private mode before the first line is written. An operator can change the mode of an existing file.</summary>
+/// <summary>
+/// Restricts a new log file to its owner before the first line is written. Existing files keep their mode, because an operator may
+/// have changed it.
+/// </summary>
 internal sealed class PrivateLogFiles : FileLifecycleHooks
 {
     public override Stream OnFileOpened(string path, Stream underlyingStream, Encoding encoding)

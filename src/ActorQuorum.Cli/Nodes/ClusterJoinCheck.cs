@@ -15,12 +15,15 @@ internal static class ClusterJoinCheck
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A node that joined before can start without an answer. It only checks that the cluster is the same.</summary>
+    /// <summary>
+    /// A short timeout for a node that has joined before. It only checks the cluster id, and can start without a response.
+    /// </summary>
     private static readonly TimeSpan LookTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the settings with the cluster to join.</summary>
-    /// <exception cref="CommandFailedException">The endpoint does not answer, belongs to another cluster, or has not added this node
-    /// yet.</exception>
+    /// <exception cref="CommandFailedException">
+    /// The endpoint does not respond, belongs to another cluster, or has not added this node yet.
+    /// </exception>
     public static async Task<NodeOptions> PrepareAsync(NodeOptions options, string endpoint)
     {
         var before = JoinedBefore(options);
@@ -45,7 +48,8 @@ internal static class ClusterJoinCheck
                 ? options
                 : throw new CommandFailedException(
                     ExitCode.Failed,
-                    $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {before.ClusterId:x}, but {endpoint} belongs to {answer.Header.ClusterId:x}. "
+                    $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {before.ClusterId:x}, "
+                    + $"but {endpoint} belongs to {answer.Header.ClusterId:x}. "
                     + "Start it without --join, or give it its own data directory.");
         }
 
@@ -75,5 +79,7 @@ internal static class ClusterJoinCheck
         new MemberId(member.ID), member.Name, AddressOf(member.PeerURLs), AddressOf(member.ClientURLs)) { IsLearner = member.IsLearner };
 
     private static string AddressOf(IEnumerable<string> urls) =>
-        urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found ? EndpointAddress.HostAndPort(found) : "";
+        urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
+            ? EndpointAddress.HostAndPort(found)
+            : "";
 }

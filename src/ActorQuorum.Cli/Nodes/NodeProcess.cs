@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// <summary>A node and its server for clients. They start and stop together.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
-    // This must be below two seconds, in which the whole process should end.
+    // Together, these timeouts must allow the process to exit within two seconds.
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(600);
 
@@ -26,7 +26,10 @@ internal sealed class NodeProcess : IAsyncDisposable
     public Task Completion => _node.Completion;
 
     public static async Task<NodeProcess> StartAsync(
-        NodeOptions options, ILoggerFactory loggers, Func<CancellationToken, Task<QuorumNode>> startNode, CancellationToken cancellationToken)
+        NodeOptions options,
+        ILoggerFactory loggers,
+        Func<CancellationToken, Task<QuorumNode>> startNode,
+        CancellationToken cancellationToken)
     {
         var self = options.Members.Single(member => member.Name == options.Name);
         var node = await startNode(cancellationToken);
@@ -34,7 +37,9 @@ internal sealed class NodeProcess : IAsyncDisposable
         {
             var server = await EtcdServer.StartAsync(node, options, loggers, cancellationToken);
             var logger = loggers.CreateLogger<NodeProcess>();
-            logger.LogInformation("serving clients at {Client}{Tls}, peers at {Peer}", self.Client, options.Server.Tls is null ? "" : " with TLS", self.Peer);
+            logger.LogInformation(
+                "serving clients at {Client}{Tls}, peers at {Peer}",
+                self.Client, options.Server.Tls is null ? "" : " with TLS", self.Peer);
             if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
             return new NodeProcess(node, server, logger);
         }
@@ -45,9 +50,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Stops the node. It remains a member of its cluster. Waits for a role script until its timeout, but for nothing else.
-    /// </summary>
+    /// <summary>Stops the node, which remains a cluster member. Only a running role script can extend the stop timeout.</summary>
     /// <param name="request">How the stop was requested.</param>
     /// <param name="again">Completes when the stop is requested again. The process then stops waiting.</param>
     public async Task StopAsync(StopRequest request, Task again)
@@ -58,9 +61,9 @@ internal sealed class NodeProcess : IAsyncDisposable
         if (await EndAsync(again))
             _logger.LogInformation("stopped");
         else if (again.IsCompleted)
-            _logger.LogWarning("asked to stop again: ending the process. The log on disk stays intact");
+            _logger.LogWarning("asked to stop again: exiting. The log on disk stays intact");
         else
-            _logger.LogWarning("did not stop within {Timeout}: ending the process. The log on disk stays intact", StopTimeout);
+            _logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
     }
 
     /// <summary>Waits for a role script after the node has stopped by itself.</summary>

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Cli.Nodes;
 
 /// <summary>
-/// Asks Linux to kill this process when its parent dies. The end of standard input also stops it, but only if the process still reads.
+/// Asks Linux to kill this process when its parent dies. Closing standard input also stops the process, but not if it is hung.
 /// </summary>
 internal static partial class ParentDeath
 {

@@ -6,7 +6,7 @@ internal enum StopRequest
 {
     AtOnce,
 
-    /// <summary>By <c>q</c>: hand over the leadership, or say goodbye in the constant election, and then stop.</summary>
+    /// <summary>Requested with <c>q</c>: hand over leadership, or say goodbye in the constant election, and then stop.</summary>
     HandOver,
 }
 
@@ -19,8 +19,9 @@ internal sealed class StopRequests : IDisposable
     private readonly bool _belongsToCluster;
     private readonly bool _hearsKeys;
 
-    /// <param name="belongsToCluster"> Whether <c>cluster</c> started this process and holds its standard input. The end of the input then
-    /// means that <c>cluster</c> stops or is dead. Ctrl-C is ignored, because it also reaches <c>cluster</c>, which decides what to do.
+    /// <param name="belongsToCluster">
+    /// Whether <c>cluster</c> started this process and owns its standard input. If so, end of input means that <c>cluster</c> is
+    /// stopping or has crashed. Ctrl-C is ignored, because <c>cluster</c> also receives it and decides what to do.
     /// </param>
     /// <param name="hearsKeys">Whether <c>q</c> works on a terminal without Enter.</param>
     public StopRequests(bool belongsToCluster, bool hearsKeys = false)
@@ -80,7 +81,7 @@ internal sealed class StopRequests : IDisposable
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
-            // The terminal is gone. SIGHUP stops the process, if it should stop.
+            // The terminal was closed. The process keeps running unless it also receives SIGHUP.
         }
     }
 

@@ -10,7 +10,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// <summary>Runs one node of the constant election.</summary>
 internal sealed class VotingProcess
 {
-    /// <summary>After this time, the others count the node as lost.</summary>
+    /// <summary>How long to wait for a graceful stop. If it takes longer, the other nodes consider this node lost.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly VotingNode _node;
@@ -18,12 +18,7 @@ internal sealed class VotingProcess
 
     private VotingProcess(VotingNode node, ILogger logger) => (_node, _logger) = (node, logger);
 
-    /// <summary>Runs a node until it is asked to stop, or ends by itself.</summary>
-    /// <param name="options">The node's settings.</param>
-    /// <param name="logging">The settings of the log.</param>
-    /// <param name="debug">Whether to log debug messages.</param>
-    /// <param name="belongsToCluster">Whether <c>cluster</c> holds its standard input.</param>
-    /// <returns>The exit code.</returns>
+    /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
     {
         using var stop = new StopRequests(belongsToCluster, hearsKeys: !belongsToCluster);
@@ -44,7 +39,8 @@ internal sealed class VotingProcess
         catch (ArgumentException e)
         {
             // Remove the name of the parameter, which means nothing to users.
-            throw new CommandFailedException(ExitCode.Usage, e.Message.Replace($" (Parameter '{e.ParamName}')", "", StringComparison.Ordinal), e);
+            throw new CommandFailedException(
+                ExitCode.Usage, e.Message.Replace($" (Parameter '{e.ParamName}')", "", StringComparison.Ordinal), e);
         }
         catch (UnusableScriptException e)
         {
@@ -61,7 +57,7 @@ internal sealed class VotingProcess
     private async Task<int> ServeAsync(StopRequests stop)
     {
         var name = _node.Status.Name;
-        _logger.LogInformation("{Node} is running. Press q to leave with a goodbye, or Ctrl-C to stop at once", name);
+        _logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
         if (await Task.WhenAny(stop.Requested, _node.Completion) != stop.Requested)
         {
             await EndAsync(_node.StopAsync(), stop.Requested);
@@ -70,20 +66,20 @@ internal sealed class VotingProcess
 
         var isGoodbye = await stop.Requested == StopRequest.HandOver;
         await EndAsync(isGoodbye ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
-        if (!isGoodbye) _logger.LogInformation("{Node} has stopped without a goodbye. The others count it as lost", name);
+        if (!isGoodbye) _logger.LogInformation("{Node} has stopped without a goodbye. The other nodes will consider it lost", name);
         return ExitCode.Ok;
     }
 
-    /// <summary>Waits for the node to end, and for a role script until its timeout.</summary>
+    /// <summary>Waits for the node to stop. If a role script is still running, also waits until it exits or times out.</summary>
     private async Task EndAsync(Task ended, Task again)
     {
-        if (await Task.WhenAny(ended, again, Task.Delay(StopTimeout)) == ended || again.IsCompleted || _node.ScriptsEnded.IsCompleted) return;
-        _logger.LogInformation("{Node} waits for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
+        if (await Task.WhenAny(ended, again, Task.Delay(StopTimeout)) == ended || again.IsCompleted || _node.ScriptsEnded.IsCompleted)
+            return;
+        _logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
         await Task.WhenAny(_node.ScriptsEnded, again);
         await Task.WhenAny(ended, again, Task.Delay(StopTimeout));
     }
 
-    /// <summary>Prints why the node ended by itself.</summary>
     private async Task<int> PrintStopReasonAsync()
     {
         try
@@ -94,7 +90,9 @@ internal sealed class VotingProcess
         catch (VotingEndedException e)
         {
             throw new CommandFailedException(
-                e.End == VotingEnd.NameTaken ? ExitCode.NameTaken : ExitCode.NoMajority, $"{_node.Status.Name} has stopped. {e.Message}", e);
+                e.End == VotingEnd.NameTaken ? ExitCode.NameTaken : ExitCode.NoMajority,
+                $"{_node.Status.Name} has stopped. {e.Message}",
+                e);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

@@ -12,8 +12,11 @@ internal sealed class OfflineNode
         Description = "The node's configuration, a HOCON file.", HelpName = "FILE", Required = true,
     };
 
-    private readonly Option<string?> _name = new("--name", "-n") { Description = "The name of the node [default: node.name in the file].", HelpName = "NAME" };
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask." };
+    private readonly Option<string?> _name = new("--name", "-n")
+    {
+        Description = "The name of the node [default: node.name in the file].", HelpName = "NAME",
+    };
+    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask for confirmation." };
 
     public static ulong NewClusterId() => QuorumNode.NewId();
 
@@ -29,7 +32,7 @@ internal sealed class OfflineNode
 
     public NodeOptions Options(ParseResult parsed) => NodeOptionsReader.Load(parsed.GetRequiredValue(_config), parsed.GetValue(_name));
 
-    /// <summary>Works on the node's data directory. Errors become one line.</summary>
+    /// <summary>Runs an operation on the data directory, and reports I/O errors as command failures.</summary>
     public static int Work(Func<int> work)
     {
         try
@@ -42,7 +45,7 @@ internal sealed class OfflineNode
         }
     }
 
-    /// <summary>Works on the data directory of a stopped node. If the node is running, it does the work itself.</summary>
+    /// <summary>Tries an operation on the data directory, and falls back to <paramref name="whenRunning"/> if it is in use.</summary>
     public static async Task<int> WorkAsync(Func<int> whenStopped, Func<DataDirectoryException, Task<int>> whenRunning)
     {
         try
@@ -62,7 +65,6 @@ internal sealed class OfflineNode
         }
     }
 
-    /// <summary>Says what will happen, and asks for confirmation.</summary>
     /// <exception cref="CommandFailedException">The user did not confirm, or there is no terminal to ask.</exception>
     public void Ask(ParseResult parsed, string what)
     {

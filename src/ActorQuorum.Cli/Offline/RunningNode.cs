@@ -9,7 +9,7 @@ using ActorQuorum.Server.Solo.Wire;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>A running node, which has locked its data directory. The command asks it to do the work itself.</summary>
+/// <summary>Sends solo and reset requests to a running node, whose data directory is locked and cannot be changed directly.</summary>
 internal sealed class RunningNode : IDisposable
 {
     /// <summary>Handing over the leadership takes up to a second. Writing the log and the snapshot can take much longer.</summary>
@@ -25,13 +25,13 @@ internal sealed class RunningNode : IDisposable
         // No lock is needed, because the file is always replaced atomically.
         _identity = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
         var address = options.Server.AdminAddress ?? options.Members.Single(member => member.Name == options.Name).Client;
-        _endpoint = new(address, Login.OfEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
+        _endpoint = new(
+            address, Login.OfEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
         _inUse = inUse;
     }
 
     private SoloRequest Request => new() { ClusterId = _identity.ClusterId, MemberId = _identity.Member.Value };
 
-    /// <summary>Returns the state of the node.</summary>
     /// <exception cref="CommandFailedException">The node does not answer, or another node answers.</exception>
     public async Task<DumpResponse> LookAsync()
     {
@@ -40,16 +40,17 @@ internal sealed class RunningNode : IDisposable
             ? seen
             : throw new CommandFailedException(ExitCode.Failed, string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_inUse.Message} Another node answers at its address {_endpoint.Address}: {seen.Name} of cluster {seen.Header.ClusterId:x16}. Nothing was changed."));
+                $"{_inUse.Message} Another node answers at its address {_endpoint.Address}: "
+                + $"{seen.Name} of cluster {seen.Header.ClusterId:x16}. Nothing was changed."));
     }
 
-    /// <summary>Turns the node into a cluster of one.</summary>
     /// <exception cref="CommandFailedException">The node refuses, or its answer is lost.</exception>
-    public Task<SoloResponse> MakeSoloAsync() => CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.MakeSoloAsync(Request, options), Timeout));
+    public Task<SoloResponse> MakeSoloAsync() =>
+        CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.MakeSoloAsync(Request, options), Timeout));
 
-    /// <summary>Deletes all data of the node.</summary>
     /// <exception cref="CommandFailedException">The node refuses, or its answer is lost.</exception>
-    public Task<SoloResponse> ResetAsync() => CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.ResetAsync(Request, options), Timeout));
+    public Task<SoloResponse> ResetAsync() =>
+        CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.ResetAsync(Request, options), Timeout));
 
     public void Dispose() => _endpoint.Dispose();
 
@@ -62,12 +63,16 @@ internal sealed class RunningNode : IDisposable
         catch (CallFailedException e) when (e.Failure == CallFailure.NotSent)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"{_inUse.Message} No node answers at its address {_endpoint.Address}: {e.Message}. Nothing was changed.", e);
+                ExitCode.Failed,
+                $"{_inUse.Message} No node answers at its address {_endpoint.Address}: {e.Message}. Nothing was changed.",
+                e);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable)
         {
             throw new CommandFailedException(
-                ExitCode.OutcomeUnknown, $"outcome unknown: {_endpoint.Address}: {e.Message}. Check the node's log, or use `aq status`.", e);
+                ExitCode.OutcomeUnknown,
+                $"outcome unknown: {_endpoint.Address}: {e.Message}. Check the node's log, or use `aq status`.",
+                e);
         }
         catch (CallFailedException e)
         {

@@ -4,15 +4,9 @@ using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>The checked content of a snapshot file.</summary>
-/// <param name="Head">The head of the snapshot.</param>
-/// <param name="Revision">The revision of the store.</param>
-/// <param name="Keys">The number of keys.</param>
-/// <param name="SizeBytes">The size of the file.</param>
-/// <param name="Hash">The SHA-256 hash in hexadecimal.</param>
+/// <summary>A summary of a verified snapshot file. The hash is SHA-256 in hexadecimal.</summary>
 internal sealed record SnapshotContent(SnapshotHead Head, long Revision, long Keys, long SizeBytes, string Hash)
 {
-    /// <summary>Reads and checks a snapshot file.</summary>
     /// <exception cref="SnapshotDamagedException">The snapshot is damaged.</exception>
     public static SnapshotContent Of(string path)
     {

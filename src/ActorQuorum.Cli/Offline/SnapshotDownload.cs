@@ -5,7 +5,7 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Downloads a snapshot from the first node that sends one. The file gets its final name only after it was flushed and checked.
+/// Downloads a snapshot from the first node that sends one. The file gets its final name only after it has been flushed and verified.
 /// </summary>
 internal static class SnapshotDownload
 {
@@ -34,7 +34,7 @@ internal static class SnapshotDownload
         var part = path + ".part";
         try
         {
-            // An older file would keep its mode.
+            // Delete any leftover file, because overwriting it would keep its old permissions.
             File.Delete(part);
             await using (var file = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read))
             {

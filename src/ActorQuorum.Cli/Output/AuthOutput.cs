@@ -111,7 +111,8 @@ internal static class AuthOutput
         Tables.Print(table);
     }
 
-    private static void PrintRoleJson(string name, IReadOnlyCollection<Permission> permissions) => JsonOutput.Print(json => json.Object(() =>
+    private static void PrintRoleJson(
+        string name, IReadOnlyCollection<Permission> permissions) => JsonOutput.Print(json => json.Object(() =>
     {
         json.WriteString("role", name);
         json.WritePropertyName("permissions");

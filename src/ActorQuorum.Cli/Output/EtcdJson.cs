@@ -7,7 +7,7 @@ using Google.Protobuf.Collections;
 namespace ActorQuorum.Cli.Output;
 
 /// <summary>
-/// Prints answers of the KV service like <c>etcdctl -w json</c>: keys and values in base64, and without fields that are zero.
+/// Prints KV responses like <c>etcdctl -w json</c>: keys and values in base64, and without fields that are zero.
 /// </summary>
 internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 {
@@ -19,7 +19,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 
     public void Write(CompactionResponse answer) => json.Object(() => Header(answer.Header));
 
-    /// <summary>etcdctl prints the structure of its client here, whose names differ from the API.</summary>
+    /// <summary>For watches, etcdctl serializes its Go client's struct, whose field names differ from those in the API.</summary>
     public void Write(WatchResponse answer) => json.Object(() =>
     {
         Header(answer.Header, "Header");

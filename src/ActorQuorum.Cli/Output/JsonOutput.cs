@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Output;
 /// <summary>Prints one JSON document on one line.</summary>
 internal static class JsonOutput
 {
-    // etcdctl does not escape the + of base64. It is dangerous only in HTML.
+    // Like etcdctl, leave the + in base64 unescaped. Escaping it matters only in HTML.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static int Print(Action<Utf8JsonWriter> write)

@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints answers of the KV service.</summary>
+/// <summary>Prints responses from the KV service.</summary>
 internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
 {
     public int Print(PutResponse answer) => format switch
@@ -14,9 +14,6 @@ internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
         _ => Plain(lines => lines.Write(answer)),
     };
 
-    /// <param name="answer">The answer.</param>
-    /// <param name="isCount">Whether to print only the number of keys.</param>
-    /// <param name="isValueOnly">Whether to print only values in plain lines.</param>
     public int Print(RangeResponse answer, bool isCount, bool isValueOnly) => format switch
     {
         OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
@@ -59,7 +56,8 @@ internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
             _ = response.ResponseCase switch
             {
                 ResponseOp.ResponseOneofCase.ResponseRange => Print(response.ResponseRange, false, false),
-                ResponseOp.ResponseOneofCase.ResponsePut => PairTable.Print(PairTable.Pairs([response.ResponsePut.PrevKv], keys), "written"),
+                ResponseOp.ResponseOneofCase.ResponsePut =>
+                    PairTable.Print(PairTable.Pairs([response.ResponsePut.PrevKv], keys), "written"),
                 ResponseOp.ResponseOneofCase.ResponseDeleteRange => Print(response.ResponseDeleteRange),
                 ResponseOp.ResponseOneofCase.ResponseTxn => PrintTables(response.ResponseTxn),
                 _ => ExitCode.Ok,

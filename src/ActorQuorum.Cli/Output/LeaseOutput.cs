@@ -5,21 +5,18 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints a lease.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="TtlSeconds">Its time to live; null if it has ended.</param>
-/// <param name="RemainingSeconds">Its remaining time; null if that was not asked for.</param>
+/// <summary>Prints a lease. A property is null if it was not requested, or if the lease no longer exists.</summary>
 internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? RemainingSeconds = null)
 {
-    /// <summary>Its keys; null if they were not asked for.</summary>
     public IReadOnlyCollection<ByteString>? Keys { get; init; }
 
-    /// <summary>The line of etcdctl.</summary>
+    /// <summary>The line that etcdctl would print.</summary>
     public required string Plain { get; init; }
 
     public static int Print(IReadOnlyCollection<long> ids, OutputFormat format)
     {
-        if (format == OutputFormat.Json) return JsonOutput.Print(json => json.Objects(ids, id => json.WriteString("id", LeaseSyntax.Show(id))));
+        if (format == OutputFormat.Json)
+            return JsonOutput.Print(json => json.Objects(ids, id => json.WriteString("id", LeaseSyntax.Show(id))));
         if (format == OutputFormat.Simple) Console.WriteLine($"found {ids.Count} leases");
         if (format == OutputFormat.Table)
         {

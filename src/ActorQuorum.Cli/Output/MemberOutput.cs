@@ -13,9 +13,10 @@ internal static class MemberOutput
         else foreach (var member in sorted) Console.WriteLine(Line(member));
     }
 
-    /// <summary>Returns a line like <c>etcdctl member list</c>. A member without a name gets it at its first start.</summary>
+    /// <summary>Returns a line like <c>etcdctl member list</c>. An empty name means that the member has never started.</summary>
     private static string Line(Member member) =>
-        $"{Show.Id(member.ID)}, {(member.Name.Length > 0 ? "started" : "unstarted")}, {member.Name}, {Urls(member.PeerURLs)}, {Urls(member.ClientURLs)}, "
+        $"{Show.Id(member.ID)}, {(member.Name.Length > 0 ? "started" : "unstarted")}, {member.Name}, "
+        + $"{Urls(member.PeerURLs)}, {Urls(member.ClientURLs)}, "
         + (member.IsLearner ? "true" : "false");
 
     private static void PrintTable(Member[] members)
@@ -24,7 +25,10 @@ internal static class MemberOutput
         foreach (var member in members)
         {
             table.AddRow(
-                Show.Id(member.ID), Markup.Escape(member.Name), Markup.Escape(Urls(member.PeerURLs)), Markup.Escape(Urls(member.ClientURLs)),
+                Show.Id(member.ID),
+                Markup.Escape(member.Name),
+                Markup.Escape(Urls(member.PeerURLs)),
+                Markup.Escape(Urls(member.ClientURLs)),
                 member.IsLearner ? "no" : "yes");
         }
 

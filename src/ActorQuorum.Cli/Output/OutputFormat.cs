@@ -4,7 +4,7 @@ namespace ActorQuorum.Cli.Output;
 
 internal enum OutputFormat
 {
-    /// <summary>Plain lines, the same as etcdctl's if it has the command.</summary>
+    /// <summary>Plain lines that match the output of the equivalent etcdctl command, if there is one.</summary>
     Simple,
 
     Table,
@@ -27,7 +27,8 @@ internal sealed class OutputOption
         _option.AcceptOnlyFromAmong([.. Enum.GetValues<OutputFormat>().Select(Word)]);
     }
 
-    public OutputFormat Of(ParseResult parsed) => parsed.GetValue(_option) is { } word ? Enum.Parse<OutputFormat>(word, ignoreCase: true) : _usual;
+    public OutputFormat Of(ParseResult parsed) =>
+        parsed.GetValue(_option) is { } word ? Enum.Parse<OutputFormat>(word, ignoreCase: true) : _usual;
 
 #pragma warning disable CA1308 // The names on the command line are in lower case. They are not converted back.
     private static string Word(OutputFormat format) => format.ToString().ToLowerInvariant();

@@ -7,12 +7,12 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Shows keys and values in a table. Escapes characters that cannot be printed, and cuts long texts.</summary>
+/// <summary>Shows keys and values in a table. Escapes unprintable characters and truncates long text.</summary>
 internal static class PairTable
 {
     private const int MaxCellLength = 60;
 
-    /// <summary>Creates a table of the existing pairs. Returns null if there are none.</summary>
+    /// <summary>Creates a table of the non-null pairs. Returns null if there are none.</summary>
     public static Table? Pairs(IReadOnlyCollection<KeyValue?> pairs, Keyspace keys)
     {
         KeyValue[] present = [.. pairs.OfType<KeyValue>()];
@@ -51,7 +51,9 @@ internal static class PairTable
             rest = rest[length..];
         }
 
-        return text.Length <= longest ? text.ToString() : FormattableString.Invariant($"{text.ToString(0, longest)}… ({bytes.Length} bytes)");
+        return text.Length <= longest
+            ? text.ToString()
+            : FormattableString.Invariant($"{text.ToString(0, longest)}… ({bytes.Length} bytes)");
     }
 
     private static string Cell(ByteString bytes) => Markup.Escape(Text(bytes));

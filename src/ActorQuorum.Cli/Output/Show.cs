@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Formats numbers for people.</summary>
+/// <summary>Formats numbers for display.</summary>
 internal static class Show
 {
     /// <summary>Formats the id of a member or cluster like etcd.</summary>

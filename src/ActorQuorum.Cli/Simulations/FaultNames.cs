@@ -18,8 +18,10 @@ internal static class FaultNames
     public static string All => string.Join(", ", ByName.Keys.Append(Members).Order(StringComparer.Ordinal));
 
     /// <summary>Parses names that are separated by commas, or <c>all</c> or <c>none</c>.</summary>
-    /// <returns>The faults, and the seeds with membership changes. With <c>all</c>, these are only the even seeds, because some bugs appear
-    /// only without them.</returns>
+    /// <returns>
+    /// The faults, and a predicate for the seeds that change the membership. With <c>all</c>, only even seeds do, because some
+    /// bugs appear only with a fixed membership.
+    /// </returns>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
     public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers) Parse(string text)
     {
@@ -46,7 +48,8 @@ internal static class FaultNames
             if (Spelled(kind.ToString()) == name) return kind;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"the constant election has no fault '{name}'; use {string.Join(", ", kinds.Select(kind => Spelled(kind.ToString())))}, or all, or none.");
+            $"the constant election has no fault '{name}'; "
+            + $"use {string.Join(", ", kinds.Select(kind => Spelled(kind.ToString())))}, or all, or none.");
     }
 
     private static FaultKind One(string name) =>

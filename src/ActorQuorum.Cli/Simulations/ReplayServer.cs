@@ -11,10 +11,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>A web server on this computer that runs seeds for the replay page. It has one run at a time.</summary>
+/// <summary>A local web server that runs seeds for the replay page, one at a time.</summary>
 internal sealed class ReplayServer : IAsyncDisposable
 {
-    /// <summary>The usual port, so that a link works on another computer, too.</summary>
+    /// <summary>A fixed port, so that a shared replay link also works on another computer.</summary>
     public const int UsualPort = 7100;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
@@ -28,15 +28,14 @@ internal sealed class ReplayServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         _application = builder.Build();
 
-        // Another site can give its name the address of this computer. Its page must not start runs.
+        // Check the Host header, so that another site cannot start runs through DNS rebinding.
         _application.MapGet("/simulator/run", AnswerAsync).RequireHost("127.0.0.1", "localhost");
         _application.MapGet("/{**file=simulator.html}", SendFileAsync);
     }
 
-    /// <summary>The address of the page.</summary>
     public string Address => _application.Urls.Single() + "/";
 
-    /// <summary>Starts the server at the usual port, or at a free one if that is in use.</summary>
+    /// <summary>Starts the server on the default port, or on a free port if the default is in use.</summary>
     public static async Task<ReplayServer> StartAsync(CancellationToken cancellationToken)
     {
         try
@@ -49,7 +48,6 @@ internal sealed class ReplayServer : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _application.DisposeAsync();
@@ -77,7 +75,7 @@ internal sealed class ReplayServer : IAsyncDisposable
 
     private async Task AnswerAsync(HttpContext context)
     {
-        // Another site must not use this computer's processor.
+        // Reject cross-site requests, so that other sites cannot consume CPU time.
         if (context.Request.Headers["Sec-Fetch-Site"] is { Count: > 0 } site && site != "same-origin" && site != "none")
         {
             await RefuseAsync(context, StatusCodes.Status403Forbidden, "Only the page of this server can start runs.");
@@ -100,7 +98,9 @@ internal sealed class ReplayServer : IAsyncDisposable
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
             await RefuseAsync(
-                context, StatusCodes.Status503ServiceUnavailable, $"The run did not end within {s_timeout.TotalMinutes} minutes. Choose fewer nodes or a shorter duration.");
+                context,
+                StatusCodes.Status503ServiceUnavailable,
+                $"The run did not finish within {s_timeout.TotalMinutes} minutes. Choose fewer nodes or a shorter duration.");
         }
         catch (OperationCanceledException)
         {
@@ -108,9 +108,10 @@ internal sealed class ReplayServer : IAsyncDisposable
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> RecordAsync(RunSettings settings, ulong seed, RecordingWindow window, CancellationTokenSource timeout)
+    private async Task<ReadOnlyMemory<byte>> RecordAsync(
+        RunSettings settings, ulong seed, RecordingWindow window, CancellationTokenSource timeout)
     {
-        // The time that other runs take does not count.
+        // The timeout starts only after earlier runs have finished.
         await _turn.WaitAsync(timeout.Token);
         timeout.CancelAfter(s_timeout);
         try
@@ -144,16 +145,22 @@ internal sealed class ReplayServer : IAsyncDisposable
         var usual = RunSettings.Default;
         var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", usual.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
         var duration = TimeSpan.FromSeconds(Number(query, "duration", usual.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
-        var length = TimeSpan.FromSeconds(Number(query, "length", RecordingWindow.DefaultLength.TotalSeconds, RecordingWindow.MaxLength.TotalSeconds));
-        TimeSpan? from = query.ContainsKey("from") ? TimeSpan.FromSeconds(Number(query, "from", 0, TimeSpan.FromDays(2).TotalSeconds)) : null;
-        return (seed, new(nodes, duration, query["faults"].ToString() is { Length: > 0 } faults ? faults : usual.Faults), new(from, length));
+        var length = TimeSpan.FromSeconds(
+            Number(query, "length", RecordingWindow.DefaultLength.TotalSeconds, RecordingWindow.MaxLength.TotalSeconds));
+        TimeSpan? from = query.ContainsKey("from")
+            ? TimeSpan.FromSeconds(Number(query, "from", 0, TimeSpan.FromDays(2).TotalSeconds))
+            : null;
+        var faults = query["faults"].ToString();
+        return (seed, new(nodes, duration, faults.Length > 0 ? faults : usual.Faults), new(from, length));
     }
 
     private static double Number(IQueryCollection query, string name, double usual, double most)
     {
         if (!query.ContainsKey(name)) return usual;
-        return double.TryParse(query[name], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value >= 0 && value <= most
+        return double.TryParse(query[name], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
+            && value >= 0 && value <= most
             ? value
-            : throw new CommandFailedException(ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{name}={query[name]} is not a number from 0 to {most}."));
+            : throw new CommandFailedException(
+                ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{name}={query[name]} is not a number from 0 to {most}."));
     }
 }

@@ -7,9 +7,7 @@ namespace ActorQuorum.Cli.Simulations;
 /// <summary>Serves the replay page until Ctrl-C, and opens it if there is a browser.</summary>
 internal static class ReplaySession
 {
-    /// <summary>Runs until the user stops it.</summary>
-    /// <param name="page">The part of the address after that of the server.</param>
-    /// <returns>The exit code.</returns>
+    /// <param name="page">The URL of the page, relative to the server's address.</param>
     public static async Task<int> RunAsync(string page)
     {
         using var stop = new StopSignals();
@@ -17,7 +15,11 @@ internal static class ReplaySession
         var address = server.Address + page;
         Console.WriteLine($"The replay is at {address}");
         if (new Uri(address).Port != ReplayServer.UsualPort)
-            Console.WriteLine($"Port {ReplayServer.UsualPort} is in use. To share a link, replace the port in it with {ReplayServer.UsualPort}.");
+        {
+            Console.WriteLine(
+                $"Port {ReplayServer.UsualPort} is in use. To share a link, replace the port in it with {ReplayServer.UsualPort}.");
+        }
+
         Console.WriteLine("Press Ctrl-C to stop.");
         OpenBrowser(address);
         await Task.Delay(Timeout.Infinite, stop.Requested).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -27,7 +29,8 @@ internal static class ReplaySession
     private static void OpenBrowser(string address)
     {
         var hasScreen = OperatingSystem.IsWindows() || OperatingSystem.IsMacOS()
-            || Environment.GetEnvironmentVariable("DISPLAY") is { Length: > 0 } || Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is { Length: > 0 };
+            || Environment.GetEnvironmentVariable("DISPLAY") is { Length: > 0 }
+            || Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is { Length: > 0 };
         if (!hasScreen) return;
         try
         {

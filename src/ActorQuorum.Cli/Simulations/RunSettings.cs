@@ -5,20 +5,15 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>The options that determine a run together with its seed.</summary>
-/// <param name="Nodes">The number of nodes.</param>
-/// <param name="Duration">How long faults occur, in virtual time.</param>
-/// <param name="Faults">The names of the faults.</param>
+/// <summary>The settings that, together with a seed, fully determine a run. The duration is in virtual time.</summary>
 internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 {
     public const int MaxNodes = 15;
 
     private readonly (ImmutableArray<FaultKind> Allowed, Predicate<ulong> ChangesMembers) _faults = FaultNames.Parse(Faults);
 
-    /// <summary>The settings if there are no options.</summary>
     public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
 
-    /// <summary>Returns the settings of a seed for the simulator.</summary>
     public SimulationOptions OptionsOf(ulong seed) => new()
     {
         Seed = seed,
@@ -32,11 +27,12 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         Leases = true,
     };
 
-    /// <summary>Returns the command that repeats a run.</summary>
     public string CommandOf(ulong seed) =>
-        string.Create(CultureInfo.InvariantCulture, $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}");
 
-    /// <summary>Returns the address of a run below that of the replay page. Options with their usual values are left out.</summary>
+    /// <summary>Returns the URL fragment that replays a run. Settings with default values are omitted.</summary>
     public string AddressOf(ulong seed)
     {
         var address = string.Create(CultureInfo.InvariantCulture, $"#/replay?seed={seed}");

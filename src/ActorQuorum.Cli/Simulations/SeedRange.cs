@@ -5,7 +5,6 @@ namespace ActorQuorum.Cli.Simulations;
 /// <summary>A range of seeds that includes both ends.</summary>
 internal readonly record struct SeedRange(ulong First, ulong Last)
 {
-    /// <summary>The number of seeds.</summary>
     public long Count => (long)(Last - First) + 1;
 
     /// <summary>Parses <c>A..B</c>.</summary>
@@ -21,9 +20,6 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     }
 
     /// <summary>Runs all seeds, one per core at a time.</summary>
-    /// <param name="run">Runs a seed.</param>
-    /// <param name="isOver">Whether to start no more seeds.</param>
-    /// <param name="cancellationToken">Cancels the run.</param>
     public Task RunAsync(Action<ulong> run, Func<bool> isOver, CancellationToken cancellationToken)
     {
         var (next, last, count) = (First - 1, Last, Count);
@@ -31,7 +27,11 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
         return Task.Run(
             () => Parallel.For(0, Math.Min(Environment.ProcessorCount, count), options, _ =>
             {
-                while (!isOver() && !cancellationToken.IsCancellationRequested && Interlocked.Increment(ref next) is var seed && seed <= last) run(seed);
+                while (!isOver() && !cancellationToken.IsCancellationRequested
+                    && Interlocked.Increment(ref next) is var seed && seed <= last)
+                {
+                    run(seed);
+                }
             }),
             cancellationToken);
     }

@@ -17,7 +17,6 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
     /// <summary>The lowest failed seed so far, or null.</summary>
     public FailedSeed? Failed { get; private set; }
 
-    /// <summary>The number of finished seeds.</summary>
     public long Done => Interlocked.Read(ref _done);
 
     public SimulationReport? Last { get; private set; }

@@ -14,7 +14,6 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
     private FailedSeed? _failed;
     private VotingSimulationReport? _last;
 
-    /// <summary>Runs the seeds.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
@@ -55,12 +54,16 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
     {
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{_done} of {seeds.Count} seeds ({seeds.First}..{seeds.Last}), {_virtual.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second"));
+            $"{_done} of {seeds.Count} seeds ({seeds.First}..{seeds.Last}), "
+            + $"{_virtual.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second"));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"reached: {_reached.Masterships} masterships, {_reached.StepDowns} step-downs, {_reached.LeasesLost} of them by timeout, {_reached.Formations} formations, "
-            + $"{_reached.FormationSwitches} switches of the formation, {_reached.Waits} waits for a majority, {_reached.MinorityStops} stops in a minority, {_reached.SplitStops} in a split, "
-            + $"{_reached.Dispatches} dispatched, {_reached.NamesRefused} refused because of their name, {_reached.Faults} faults, {_reached.Messages} messages; "
+            $"reached: {_reached.Masterships} masterships, {_reached.StepDowns} step-downs, "
+            + $"{_reached.LeasesLost} of them by timeout, {_reached.Formations} formations, "
+            + $"{_reached.FormationSwitches} switches of the formation, {_reached.Waits} waits for a majority, "
+            + $"{_reached.MinorityStops} stops in a minority, {_reached.SplitStops} in a split, "
+            + $"{_reached.Dispatches} dispatched, {_reached.NamesRefused} refused because of their name, "
+            + $"{_reached.Faults} faults, {_reached.Messages} messages; "
             + $"longest time without faults until all nodes agreed: {_maxSettleTime.TotalSeconds:F1} s"));
         if (seeds.Count == 1 && _last is { } report) Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }
@@ -86,6 +89,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"replay: aq simulate --protocol constant --seed {failed.Seed} --nodes {template.Nodes} --duration {template.Duration.TotalSeconds}"));
+            $"replay: aq simulate --protocol constant --seed {failed.Seed} --nodes {template.Nodes} "
+            + $"--duration {template.Duration.TotalSeconds}"));
     }
 }

@@ -26,7 +26,8 @@ internal static class Comparison
         return compare;
     }
 
-    private static FormatException Malformed() => new("a comparison is TARGET(\"KEY\") SIGN \"OPERAND\", such as value(\"greeting\") = \"hello\" or mod(\"greeting\") > \"0\"");
+    private static FormatException Malformed() => new(
+        "a comparison is TARGET(\"KEY\") SIGN \"OPERAND\", such as value(\"greeting\") = \"hello\" or mod(\"greeting\") > \"0\"");
 
     private static Compare.Types.CompareResult Result(string sign) => sign switch
     {
@@ -34,7 +35,7 @@ internal static class Comparison
         "!=" => Compare.Types.CompareResult.NotEqual,
         ">" => Compare.Types.CompareResult.Greater,
         "<" => Compare.Types.CompareResult.Less,
-        _ => throw new FormatException($"'{sign}' is no sign of a comparison: use = != < or >"),
+        _ => throw new FormatException($"'{sign}' is not a comparison operator: use = != < or >"),
     };
 
     private static void SetTarget(Compare compare, string target, string operand)
@@ -62,14 +63,14 @@ internal static class Comparison
                 compare.Lease = Number(operand);
                 break;
             default:
-                throw new FormatException($"'{target}' cannot be compared: there are value, version, create, mod and lease");
+                throw new FormatException($"'{target}' cannot be compared: use value, version, create, mod or lease");
         }
     }
 
     private static long Number(string operand) =>
         long.TryParse(operand, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new FormatException($"'{operand}' is no number");
+            : throw new FormatException($"'{operand}' is not a number");
 
     /// <summary>
     /// Reads a quoted text, or a word that ends at a space or at <paramref name="stop"/>. Also returns the position after it.

@@ -29,7 +29,7 @@ internal sealed class RequestLine
     public RequestOp Parse(string line)
     {
         var words = ShellWords.Split(line);
-        if (words[0] is not ("put" or "get" or "del")) throw new FormatException($"'{words[0]}' is no request: there are put, get and del");
+        if (words[0] is not ("put" or "get" or "del")) throw new FormatException($"'{words[0]}' is not a request: use put, get or del");
         var parsed = _words.Parse(words, new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0) throw new FormatException(string.Join(" ", parsed.Errors.Select(error => error.Message)));
         if (MisspelledOptions.Find(parsed) is { } complaint) throw new FormatException(complaint);

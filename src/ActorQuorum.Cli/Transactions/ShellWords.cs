@@ -3,7 +3,7 @@ using System.Text;
 
 namespace ActorQuorum.Cli.Transactions;
 
-/// <summary>Splits a line into words like a shell. "..." can contain the escapes of Go and C, and '...' contains plain text.</summary>
+/// <summary>Splits a line into words like a shell. Double quotes allow C-style escapes, and single quotes are literal.</summary>
 internal static class ShellWords
 {
     /// <exception cref="FormatException">A quote is not closed, or an escape is invalid.</exception>
@@ -58,7 +58,7 @@ internal static class ShellWords
                 't' => '\t',
                 'r' => '\r',
                 '"' or '\\' => letter,
-                _ => throw new FormatException($"\\{letter} is no escape: there are \\n \\t \\r \\\" \\\\ \\xNN and \\uNNNN"),
+                _ => throw new FormatException($"\\{letter} is not a valid escape: use \\n \\t \\r \\\" \\\\ \\xNN or \\uNNNN"),
             });
             return backslash + 1;
         }
@@ -66,7 +66,11 @@ internal static class ShellWords
         if (backslash + 2 + digits > line.Length
             || !int.TryParse(line.AsSpan(backslash + 2, digits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code)
             || (letter == 'x' && code > 0x7f))
-            throw new FormatException($"\\{letter} takes {digits} hexadecimal digits{(letter == 'x' ? ", 7f at most: keys and values are text here" : "")}");
+        {
+            throw new FormatException(
+                $"\\{letter} takes {digits} hexadecimal digits{(letter == 'x' ? ", 7f at most: keys and values are text here" : "")}");
+        }
+
         into.Append((char)code);
         return backslash + 1 + digits;
     }

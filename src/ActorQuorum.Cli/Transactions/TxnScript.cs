@@ -4,15 +4,15 @@ using ActorQuorum.KeyValues.Etcd;
 namespace ActorQuorum.Cli.Transactions;
 
 /// <summary>
-/// Parses a transaction in etcdctl's language. Its parts are the comparisons, the requests if all are true, and the requests otherwise.
-/// Blank lines separate them, and missing parts at the end are empty.
+/// Parses a transaction in etcdctl's syntax: comparisons, success requests and failure requests. Blank lines separate the three
+/// parts, and trailing parts may be omitted.
 /// </summary>
 /// <param name="input">The lines.</param>
 /// <param name="keys">The namespace.</param>
-/// <param name="conversation">Prints prompts and errors for a user who types, and who can correct a line; null otherwise.</param>
+/// <param name="conversation">Receives prompts and errors in interactive mode; null otherwise.</param>
 internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? conversation)
 {
-    // The store accepts far fewer requests. This limits the memory for reading them.
+    // Bounds the memory used for parsing. The store's own limit on requests is much lower.
     private const int MaxLines = 10_000;
 
     private int _line;
@@ -44,7 +44,8 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? con
             }
             catch (FormatException e)
             {
-                throw new CommandFailedException(ExitCode.Usage, $"line {_line} of the transaction, '{line}': {e.Message.TrimEnd('.')}.", e);
+                throw new CommandFailedException(
+                    ExitCode.Usage, $"line {_line} of the transaction, '{line}': {e.Message.TrimEnd('.')}.", e);
             }
         }
 

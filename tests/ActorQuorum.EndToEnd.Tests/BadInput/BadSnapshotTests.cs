@@ -41,7 +41,9 @@ public sealed partial class BadSnapshotTests : IDisposable
         var target = Path.Combine(_folder.Path, "new");
 
         ShouldSay(await CliProcess.RunAsync("snapshot", "status", file), file);
-        ShouldSay(await CliProcess.RunAsync("snapshot", "restore", file, "-c", _folder.Write("n1.conf", Config), "--data-dir", target), file);
+        ShouldSay(
+            await CliProcess.RunAsync("snapshot", "restore", file, "-c", _folder.Write("n1.conf", Config), "--data-dir", target),
+            file);
         Directory.Exists(target).ShouldBeFalse();
     }
 
@@ -60,9 +62,9 @@ public sealed partial class BadSnapshotTests : IDisposable
         shown.Errors.ShouldContain($"{file} at offset 8 was written by a newer version of ActorQuorum");
     }
 
-    /// <summary>The same check runs in <c>snapshot status</c>, and in <c>snapshot save</c> before the file gets its name.</summary>
+    /// <summary>The same check runs in <c>snapshot status</c>, and in <c>snapshot save</c> before the file gets its final name.</summary>
     [Fact]
-    public void Every_truncation_and_every_flipped_bit_is_found()
+    public void Every_truncation_and_every_flipped_bit_is_detected()
     {
         var whole = Write("whole.snap");
         SnapshotContent.Of(Path.Combine(_folder.Path, "whole.snap")).Keys.ShouldBe(7);
@@ -85,7 +87,10 @@ public sealed partial class BadSnapshotTests : IDisposable
         await cluster.StartAsync();
         var node = cluster.Nodes[0];
         for (var i = 0; i < 30; i++) await node.PutAsync($"key{i}", "value");
-        await Eventually.HoldsAsync("it has taken a snapshot", () => Snapshots(node).Length > 0 && node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal), cluster.Describe);
+        await Eventually.HoldsAsync(
+            "the node has taken a snapshot",
+            () => Snapshots(node).Length > 0 && node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal),
+            cluster.Describe);
         await node.PutAsync("one", "more");
         await node.DisposeAsync();
         var newest = Snapshots(node).Order(StringComparer.Ordinal).Last();
@@ -122,7 +127,8 @@ public sealed partial class BadSnapshotTests : IDisposable
         {
             store.Apply(i + 1, Command.Encode(CommandKind.Put, new KeyValues.Etcd.PutRequest
             {
-                Key = Google.Protobuf.ByteString.CopyFromUtf8($"key{i}"), Value = Google.Protobuf.ByteString.CopyFromUtf8(new string('v', 100)),
+                Key = Google.Protobuf.ByteString.CopyFromUtf8($"key{i}"),
+                Value = Google.Protobuf.ByteString.CopyFromUtf8(new string('v', 100)),
             }));
         }
 

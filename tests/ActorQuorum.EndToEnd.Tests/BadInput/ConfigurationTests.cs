@@ -17,7 +17,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("no number", Sound + "election.heartbeat = soon }", "heartbeat")]
     [InlineData("no members", "actorquorum { node.name = n1, cluster.id = x }", "members")]
     [InlineData("bytes", "\0\u0001\u0002{{{{", ":")]
-    public async Task An_invalid_file_ends_with_2_and_its_line(string what, string text, string hint)
+    public async Task An_invalid_file_exits_with_code_2_and_reports_the_line(string what, string text, string hint)
     {
         var file = _folder.Write("wrong.conf", text);
 
@@ -30,7 +30,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task The_name_of_an_unknown_member_ends_with_2()
+    public async Task An_unknown_member_name_exits_with_code_2()
     {
         var run = await CliProcess.RunAsync("run", "-c", _folder.Write("sound.conf", Sound + "}"), "-n", "n7");
 

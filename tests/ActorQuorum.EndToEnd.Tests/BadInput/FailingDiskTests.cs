@@ -23,13 +23,14 @@ public sealed class FailingDiskTests
         (await node.GetAsync("kept")).ShouldBe("value");
         await RestartAsync(cluster, "actorquorum.storage.reserve = 0B");
 
-        // The alarm is in the log, and ends when the node has seen that there is space.
+        // The alarm is stored in the log, so it survives the restart until the node detects free space.
         await Eventually.HoldsAsync(
-            "writes work again", async () => (await CliProcess.RunAsync("put", "more", "value", "--endpoints", cluster.Endpoints)).ExitCode == 0);
+            "writes work again",
+            async () => (await CliProcess.RunAsync("put", "more", "value", "--endpoints", cluster.Endpoints)).ExitCode == 0);
     }
 
     [Fact]
-    public async Task A_node_that_cannot_write_its_log_ends_with_1_and_keeps_all_acknowledged_writes()
+    public async Task A_node_that_cannot_write_its_log_exits_with_code_1_and_keeps_all_acknowledged_writes()
     {
         await using var cluster = new RealCluster(1, "actorquorum.storage { segment-size = 64KiB, reserve = 0B }");
         var node = cluster.Nodes[0];
@@ -38,7 +39,7 @@ public sealed class FailingDiskTests
         var (log, aside) = (Path.Combine(node.DataDirectory, "log"), Path.Combine(node.DataDirectory, "aside"));
         Directory.Move(log, aside);
 
-        // The second write needs a new segment, for which there is no space.
+        // The second write needs a new segment, which cannot be created because the log directory was moved.
         await Should.ThrowAsync<CallFailedException>(async () =>
         {
             for (var i = 0; i < 2; i++) await node.PutAsync($"large-{i}", new string('x', 100_000));

@@ -7,7 +7,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.BadInput;
 
-/// <summary>A caller announces more bytes than the machine has memory.</summary>
+/// <summary>A peer or client announces a message that is far too large.</summary>
 [Trait("Row", "RN-8")]
 public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
@@ -38,7 +38,10 @@ public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task A_client_that_announces_a_huge_message_is_refused(uint lengthBytes)
     {
         using var deadline = new CancellationTokenSource(Timeout);
-        using var http = new HttpClient { DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var http = new HttpClient
+        {
+            DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
         var header = new byte[5];
         BinaryPrimitives.WriteUInt32BigEndian(header.AsSpan(1), lengthBytes);
         using var content = new ByteArrayContent(header) { Headers = { ContentType = new MediaTypeHeaderValue("application/grpc") } };

@@ -10,7 +10,7 @@ public sealed class ManyConnectionsTests
     private const int OpenFiles = 400;
 
     [SkippableFact]
-    public async Task Idle_connections_do_not_use_up_the_open_files()
+    public async Task Idle_connections_do_not_exhaust_file_descriptors()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux limits the files of a process in this way.");
         await using var cluster = new RealCluster(1, "actorquorum.storage.segment-size = 64KiB");
@@ -40,7 +40,7 @@ public sealed class ManyConnectionsTests
         Directory.GetFiles(Path.Combine(node.DataDirectory, "log")).Length.ShouldBeGreaterThan(10, "each value needs a new segment");
     }
 
-    /// <summary>Sends the start of HTTP/2, because the server would replace a silent connection.</summary>
+    /// <summary>Sends the HTTP/2 preface, because the server evicts connections that have sent nothing.</summary>
     private static async Task SpeakAsync(Socket socket)
     {
         try

@@ -19,7 +19,7 @@ public sealed class RefusedStartTests : IAsyncLifetime
     [Trait("Row", "QC-10")]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_busy_port_is_named(bool isClientPort)
+    public async Task The_error_reports_which_port_is_in_use(bool isClientPort)
     {
         var address = IPEndPoint.Parse(isClientPort ? Node.ClientAddress : Node.PeerAddress);
         using var occupant = new TcpListener(address);

@@ -7,7 +7,8 @@ namespace ActorQuorum.EndToEnd.Tests.Bench;
 public sealed class LatencyHistogramTests
 {
     private static readonly Gen<long[]> Latencies = Gen.OneOf(
-        Gen.Choose(0, 200).Select(value => (long)value), Gen.Choose(0, int.MaxValue).Select(value => (long)value)).NonEmptyListOf().Select(list => list.ToArray());
+        Gen.Choose(0, 200).Select(value => (long)value), Gen.Choose(0, int.MaxValue).Select(value => (long)value))
+        .NonEmptyListOf().Select(list => list.ToArray());
 
     [Fact]
     public void A_percentile_is_at_most_two_percent_off() => Check.QuickThrowOnFailure(Prop.ForAll(

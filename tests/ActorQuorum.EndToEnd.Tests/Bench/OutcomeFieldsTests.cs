@@ -5,11 +5,11 @@ namespace ActorQuorum.EndToEnd.Tests.Bench;
 public sealed class OutcomeFieldsTests
 {
     [Fact]
-    public void The_success_of_a_Kestrel_server_is_read() =>
+    public void Reads_an_OK_status_from_Kestrel() =>
         OutcomeFields.Read([0x00, 11, .. "grpc-status"u8, 1, .. "0"u8], out _).ShouldBe(0);
 
     [Fact]
-    public void The_success_of_a_Go_server_is_read() =>
+    public void Reads_an_OK_status_from_a_Go_server() =>
         OutcomeFields.Read([0x20, 0x40, 0x88, 0x9a, 0xca, 0xc8, 0xb2, 0x12, 0x34, 0xda, 0x8f, 1, .. "0"u8], out _).ShouldBe(0);
 
     [Fact]
@@ -26,7 +26,7 @@ public sealed class OutcomeFieldsTests
     }
 
     [Fact]
-    public void Headers_without_an_outcome_have_none() =>
+    public void Headers_without_a_status_return_minus_one() =>
         OutcomeFields.Read([0x88, 0x0f, 0x10, 16, .. "application/grpc"u8], out _).ShouldBe(-1);
 
     [Theory]

@@ -4,7 +4,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Clients;
 
 /// <summary>
-/// The scripts in this folder use common clients of etcd. Each runs with a real etcd and with a node, and must print the same output for both.
+/// The scripts in this folder use common etcd clients. Each script runs against a real etcd and against an ActorQuorum node, and must
+/// print the same output for both.
 /// </summary>
 public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair>
 {
@@ -37,7 +38,9 @@ public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair
         var (theirs, ours) = (outputs[0].Output.Split('\n'), outputs[1].Output.Split('\n'));
         var same = theirs.Zip(ours).TakeWhile(pair => pair.First == pair.Second).Count();
         if (same < Math.Max(theirs.Length, ours.Length))
-            Assert.Fail($"{script}: from line {same + 1} on, etcd's output is\n{Rest(theirs, same)}\nand ours is\n{Rest(ours, same)}\n\nAll of it: {outputs[1]}");
+            Assert.Fail(
+                $"{script}: from line {same + 1} on, etcd's output is\n{Rest(theirs, same)}\n"
+                + $"and ours is\n{Rest(ours, same)}\n\nFull output: {outputs[1]}");
 
         async Task<CliProcess> RunAsync(string endpoint)
         {

@@ -93,7 +93,7 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
         var held = await _client.LockAsync("net/lock", first);
         held.Key.ToStringUtf8().ShouldBe($"net/lock/{first:x}");
         var waiting = _client.LockAsync("net/lock", second);
-        await Eventually.HoldsAsync("the second waits", async () => (await _client.GetRangeAsync("net/lock/")).Count == 2);
+        await Eventually.HoldsAsync("the second client is waiting", async () => (await _client.GetRangeAsync("net/lock/")).Count == 2);
         waiting.IsCompleted.ShouldBeFalse();
 
         await _client.UnlockAsync(new UnlockRequest { Key = held.Key });
@@ -126,5 +126,6 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
 
     private async Task<long> GrantAsync(long seconds) => (await _client.LeaseGrantAsync(new LeaseGrantRequest { TTL = seconds })).ID;
 
-    private async Task<long> TimeToLiveAsync(long lease) => (await _client.LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = lease })).TTL;
+    private async Task<long> TimeToLiveAsync(long lease) =>
+        (await _client.LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = lease })).TTL;
 }

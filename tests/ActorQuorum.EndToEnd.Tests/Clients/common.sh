@@ -22,21 +22,21 @@ run() {
 # Removes etcdctl's own log lines, and replaces ids. Short ones are padded with spaces.
 plain() { grep -v '^{"level"' | sed -E "s/ +[0-9a-f]{12,16}/ ID/g; s/[0-9a-f]{12,16}/ID/g; s/$ENDPOINT/ENDPOINT/g"; }
 
-# Waits until the output NAME has a line with a text.
+# until_line NAME TEXT: waits until the output of NAME contains TEXT.
 until_line() {
   for _ in $(seq 300); do grep -qF -- "$2" "$work/$1" && return; sleep 0.1; done
   echo "$1 did not print '$2' within 30 s, but:"
   cat "$work/$1"
 }
 
-# Waits until the output NAME has a number of lines. An event has several, and they can come one after the other.
+# until_lines NAME COUNT: waits for COUNT lines of output. An event spans several lines, which may arrive separately.
 until_lines() {
   for _ in $(seq 300); do [ "$(wc -l <"$work/$1")" -ge "$2" ] && return; sleep 0.1; done
   echo "$1 did not print $2 lines within 30 s, but:"
   cat "$work/$1"
 }
 
-# Waits until a prefix has a number of keys.
+# until_keys PREFIX COUNT: waits until exactly COUNT keys have the prefix.
 until_keys() {
   for _ in $(seq 300); do [ "$(ctl get "$1" --prefix --keys-only | grep -c .)" = "$2" ] && return; sleep 0.1; done
   echo "$1 did not have $2 keys within 30 s"

@@ -16,7 +16,7 @@ run lease revoke "$lease"
 run get l/ --prefix
 ctl lease list | grep -c "$lease"
 
-# A lease that nobody keeps alive takes its key with it.
+# When a lease expires, its key is deleted.
 lease=$(ctl lease grant 6 | awk '{ print $2 }')
 revision=$(ctl put l/short 1 --lease="$lease" -w json | sed -E 's/.*"revision":([0-9]+).*/\1/')
 start watch watch l/short --rev="$revision"

@@ -3,7 +3,7 @@
 run lock job -- sh -c 'echo "$ETCD_LOCK_KEY"; [ "$ETCD_LOCK_REV" -gt 0 ]'
 run lock job -- sh -c 'exit 3'
 
-# The second lock waits until the first ends.
+# The second client waits until the first releases the lock.
 start first lock job
 first=$!
 until_line first job/

@@ -13,7 +13,7 @@ ctl put m/a 1 >/dev/null
 ctl snapshot save "$work/snapshot" 2>/dev/null | tail -n 1 | sed 's/at .*/at FILE/'
 [ -s "$work/snapshot" ] && echo 'the snapshot has content'
 
-# Mirrors a prefix to another one of the same server.
+# Mirrors one prefix to another on the same server.
 ctl put from/a 1 >/dev/null
 start mirror make-mirror --prefix=from/ --dest-prefix=to/ "$ENDPOINT"
 until_keys to/ 1

@@ -1,4 +1,4 @@
-"""Calls all that python3-etcd3 offers, and prints what a user sees, without ids that differ from server to server.
+"""Exercises the whole python3-etcd3 API, and prints what a user sees, without ids that differ from server to server.
 
 To try it by hand: ENDPOINT=127.0.0.1:2379 python3 python3-etcd3.py
 """
@@ -78,7 +78,7 @@ print(failure(next, events))
 
 print("locks")
 with client.lock("p", ttl=60) as lock:
-    # A second one cannot wait for it: acquire() fails with a TypeError in Debian's tenacity 8.
+    # Lock contention cannot be tested: acquire() fails with a TypeError in Debian's tenacity 8.
     print(lock.is_acquired(), client.get("/locks/p")[0] == lock.uuid, [answer.TTL for answer in lock.refresh()])
 print(lock.is_acquired())
 
@@ -89,7 +89,7 @@ print(status.leader.id in [member.id for member in members], status.db_size > 0,
 print(all(member.name and member.peer_urls and member.client_urls for member in members))
 print(client.hash() > 0, client.defragment())
 
-# A node of ours ends an alarm within a second if it has enough space, and that can be between two of these calls.
+# Retry, because an ActorQuorum node with enough space clears the alarm within a second, possibly between these calls.
 for _ in range(10):
     alarms = [alarm.alarm_type for alarm in client.create_alarm()], len(list(client.list_alarms())), failure(client.put, "p/full", "1")
     if alarms[1] and isinstance(alarms[2], str):

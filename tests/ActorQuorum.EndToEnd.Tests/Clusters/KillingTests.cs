@@ -12,7 +12,9 @@ public sealed class KillingTests
     private const int WritesBetweenKills = 50;
 
     private static int Kills => int.TryParse(
-        Environment.GetEnvironmentVariable("ACTORQUORUM_E2E_KILLS"), NumberStyles.None, CultureInfo.InvariantCulture, out var kills) ? kills : 5;
+        Environment.GetEnvironmentVariable("ACTORQUORUM_E2E_KILLS"), NumberStyles.None, CultureInfo.InvariantCulture, out var kills)
+        ? kills
+        : 5;
 
     [Fact]
     public async Task Leaders_killed_under_load_lose_no_acknowledged_write()
@@ -76,15 +78,15 @@ public sealed class KillingTests
     {
         var before = writers.Acknowledged.Count;
         return Eventually.HoldsAsync(
-            "writes go on", () => writers.Acknowledged.Count >= before + WritesBetweenKills, () => $"{writers}\n{cluster.Describe()}");
+            "writes continue", () => writers.Acknowledged.Count >= before + WritesBetweenKills, () => $"{writers}\n{cluster.Describe()}");
     }
 
     private static async Task AllHoldWhatWasAcknowledgedAsync(RealCluster cluster, Writers writers)
     {
-        // The linearizable read of the leader has all acknowledged writes. The followers only need to catch up with it.
+        // A linearizable read from the leader includes all acknowledged writes. The followers only need to catch up with it.
         var truth = await (await cluster.LeaderAsync()).GetAllAsync("w/", serializable: false);
         writers.Acknowledged.Where(write => truth.GetValueOrDefault(write.Key) != write.Value).ShouldBeEmpty($"lost; {writers}");
-        writers.Refused.Where(write => truth.ContainsKey(write.Key)).ShouldBeEmpty("has an effect although the node said that it has none");
+        writers.Refused.Where(write => truth.ContainsKey(write.Key)).ShouldBeEmpty("a refused write took effect");
 
         foreach (var node in cluster.Nodes)
         {

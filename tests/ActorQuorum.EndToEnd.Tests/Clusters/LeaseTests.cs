@@ -19,7 +19,8 @@ public sealed class LeaseTests
         (await AqAsync(cluster, "lease", "show", id, "--keys")).ShouldContain("attached keys([held])");
 
         await (await cluster.LeaderAsync()).KillAsync();
-        await Eventually.HoldsAsync("the lease is renewed for longer than its time", () => Task.FromResult(keeper.Output.Split(Renewed).Length > 4));
+        await Eventually.HoldsAsync(
+            "the lease is renewed for longer than its TTL", () => Task.FromResult(keeper.Output.Split(Renewed).Length > 4));
         var survivor = cluster.Running.First();
         (await survivor.GetAsync("held")).ShouldBe("yes");
 

@@ -8,7 +8,7 @@ using LockClient = ActorQuorum.Server.Etcd.Wire.V3Lock.Lock.LockClient;
 
 namespace ActorQuorum.EndToEnd.Tests.Clusters;
 
-/// <summary>Watches and leases of users, over gRPC. The user alice has all permissions for the key a, and none for b.</summary>
+/// <summary>Permission checks on watches and leases, over gRPC. The user alice has all permissions for the key a, and none for b.</summary>
 public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly RealCluster _cluster = new(1);
@@ -25,7 +25,10 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
         await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
         await auth.UserAddAsync(new() { Name = "alice", Password = "a" });
         await auth.RoleAddAsync(new() { Name = "a" });
-        await auth.RoleGrantPermissionAsync(new() { Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Auth.Etcd.Permission.Types.Type.Readwrite } });
+        await auth.RoleGrantPermissionAsync(new()
+        {
+            Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Auth.Etcd.Permission.Types.Type.Readwrite },
+        });
         await auth.UserGrantRoleAsync(new() { User = "alice", Role = "a" });
         await auth.AuthEnableAsync(new());
         _root = await LogInAsync("root", "r");
@@ -46,20 +49,22 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_watch_needs_permission_for_its_whole_range()
     {
-        // etcd's Go client logs in again only if it gets the whole text.
+        // etcd's Go client logs in again only if the error text matches exactly.
         (await WatchAsync("a", "", _alice)).ShouldBe("");
         (await WatchAsync("a", "c", _alice)).ShouldBe("rpc error: code = PermissionDenied desc = etcdserver: permission denied");
         (await WatchAsync("b", "", _alice)).ShouldBe("rpc error: code = PermissionDenied desc = etcdserver: permission denied");
         (await WatchAsync("a", "c", _root)).ShouldBe("");
         (await WatchAsync("a", "", [])).ShouldBe("rpc error: code = InvalidArgument desc = etcdserver: user name is empty");
-        (await WatchAsync("a", "", new() { { "authorization", "x" } })).ShouldBe("rpc error: code = Unauthenticated desc = etcdserver: invalid auth token");
+        (await WatchAsync("a", "", new() { { "authorization", "x" } }))
+            .ShouldBe("rpc error: code = Unauthenticated desc = etcdserver: invalid auth token");
     }
 
     [Fact]
     public async Task A_lease_needs_permission_for_its_keys()
     {
         var (leases, keys) = (new Lease.LeaseClient(_channel), new KV.KVClient(_channel));
-        (await Should.ThrowAsync<RpcException>(async () => await leases.LeaseGrantAsync(new() { TTL = 60 }))).StatusCode.ShouldBe(StatusCode.InvalidArgument);
+        (await Should.ThrowAsync<RpcException>(async () => await leases.LeaseGrantAsync(new() { TTL = 60 })))
+            .StatusCode.ShouldBe(StatusCode.InvalidArgument);
         var lease = (await leases.LeaseGrantAsync(new() { TTL = 60 }, _alice)).ID;
         await keys.PutAsync(new() { Key = Key("a"), Lease = lease }, _alice);
         (await KeepAliveAsync(_alice)).ShouldBe(60);
@@ -96,7 +101,7 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
     private static async Task DeniedAsync(Func<Task> call) =>
         (await Should.ThrowAsync<RpcException>(call)).Status.Detail.ShouldBe("etcdserver: permission denied");
 
-    /// <summary>Returns why a new watch was cancelled, or an empty text.</summary>
+    /// <summary>Returns why a new watch was cancelled, or an empty string.</summary>
     private async Task<string> WatchAsync(string key, string end, Metadata user)
     {
         using var stream = new Watch.WatchClient(_channel).Watch(user);

@@ -24,7 +24,7 @@ public sealed class SmallHeapTests
         await cluster.StartAsync();
         var value = ByteString.CopyFrom(new byte[valueBytes]);
 
-        // Twice the heap.
+        // Overwrite a few keys until the total written is twice the heap size.
         if (keysPerTxn == 1) await WriteAsync(node, value, 1, 2 * HeapBytes / valueBytes, number => number % Writers);
         var written = await WriteAsync(node, value, keysPerTxn, HeapBytes, number => number);
         (written * (valueBytes + 160L)).ShouldBeInRange(HeapBytes / 10, HeapBytes / 2);
@@ -51,7 +51,11 @@ public sealed class SmallHeapTests
             {
                 var txn = new TxnRequest();
                 for (var i = 0; i < keysPerTxn; i++)
-                    txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"{keyOf(number):0000000}/{i:00}"), Value = value } });
+                {
+                    var key = ByteString.CopyFromUtf8($"{keyOf(number):0000000}/{i:00}");
+                    txn.Success.Add(new RequestOp { RequestPut = new() { Key = key, Value = value } });
+                }
+
                 try
                 {
                     await node.TxnAsync(txn);

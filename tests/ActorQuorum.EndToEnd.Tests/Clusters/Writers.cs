@@ -15,7 +15,7 @@ internal sealed class Writers(RealCluster cluster)
     /// <summary>Keys with an acknowledged write, and their values.</summary>
     public IReadOnlyDictionary<string, string> Acknowledged => _acknowledged;
 
-    /// <summary>Keys whose write certainly has no effect, and the reason.</summary>
+    /// <summary>Keys whose write is known to have had no effect, and the reason.</summary>
     public IReadOnlyDictionary<string, string> Refused => _refused;
 
     public override string ToString() => $"{_acknowledged.Count} acknowledged, {_refused.Count} without effect, {_unknown} unknown";

@@ -6,7 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands;
 public sealed class AdminAddressTests
 {
     [Fact]
-    public async Task Errors_name_the_address_that_serves_a_command()
+    public async Task The_error_says_which_address_serves_a_command()
     {
         var admin = $"127.0.0.1:{FreePorts.BasePort() + 1}";
         await using var cluster = new RealCluster(1, $"actorquorum.server.admin-address = \"{admin}\"");

@@ -25,7 +25,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     [Fact]
     public async Task An_endpoint_without_a_leader_is_asked_last()
     {
-        // One of three nodes. It answers, but would keep a request waiting for longer than the client does.
+        // Start only one of three nodes. It responds, but has no leader and would hold a request past the client's timeout.
         await using var alone = new RealCluster(3, "actorquorum.limits.request-timeout = 1m");
         alone.Nodes[0].Start();
         await Eventually.GivesAsync("the only running member answers", alone.Nodes[0].StatusAsync, alone.Describe);
@@ -40,21 +40,22 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     {
         await using var silent = BrokenServer.Silent();
 
-        // Enough time to connect, also on a busy machine. Without a connection, the write would certainly have no effect.
+        // Long enough to connect even on a busy machine. If connecting timed out, the outcome would be known: no effect.
         const string Timeout = "4s";
         var write = await CliAsync(silent.Address, "put", "k", "v", "--timeout", Timeout);
         write.ExitCode.ShouldBe(4);
         write.Errors.ShouldMatch(
-            $@"^aq: outcome unknown: {silent.Address}: no answer in [\d.]+ s\. The write may take effect, now or later: read the key before you repeat it\.$");
+            $@"^aq: outcome unknown: {silent.Address}: no answer in [\d.]+ s\. "
+            + @"The write may take effect, now or later: read the key before you repeat it\.$");
         var read = await CliAsync(silent.Address, "get", "k", "--timeout", Timeout);
         read.ExitCode.ShouldBe(3);
         read.Errors.ShouldStartWith($"aq: no quorum: {silent.Address}: no answer in ");
     }
 
     [Fact]
-    public async Task A_write_is_not_repeated_after_its_connection_was_closed()
+    public async Task A_write_is_not_retried_after_its_connection_was_closed()
     {
-        // On a busy machine, the first one may answer too late to get the request.
+        // Both endpoints cut the connection, because on a busy machine the client may skip the first as too slow.
         await using var one = BrokenServer.CuttingAfter(PutPath, _cluster.Nodes[0].ClientAddress);
         await using var other = BrokenServer.CuttingAfter(PutPath, _cluster.Nodes[1].ClientAddress);
 
@@ -67,18 +68,19 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     }
 
     [Fact]
-    public async Task A_read_is_repeated_at_the_next_endpoint()
+    public async Task A_read_is_retried_at_the_next_endpoint()
     {
         await using var one = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[0].ClientAddress);
         await using var other = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[1].ClientAddress);
         await _cluster.Nodes[1].PutAsync("cut-read", "1");
 
-        (await CliAsync($"{one.Address},{other.Address},{_cluster.Nodes[1].ClientAddress}", "get", "cut-read")).ShouldBe((0, "cut-read\n1", ""));
+        (await CliAsync($"{one.Address},{other.Address},{_cluster.Nodes[1].ClientAddress}", "get", "cut-read"))
+            .ShouldBe((0, "cut-read\n1", ""));
         (one.Cuts + other.Cuts).ShouldBePositive();
     }
 
     [Fact]
-    public async Task Only_transactions_without_writes_are_repeated()
+    public async Task Only_read_only_transactions_are_retried()
     {
         await using var one = BrokenServer.CuttingAfter("/etcdserverpb.KV/Txn", _cluster.Nodes[0].ClientAddress);
         await using var other = BrokenServer.CuttingAfter("/etcdserverpb.KV/Txn", _cluster.Nodes[1].ClientAddress);
@@ -114,11 +116,14 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         var clock = Stopwatch.StartNew();
 
         var ended = await CliProcess.RunAsync(
-            [.. words[0].Split(' '), "--endpoints", $"{one.Address},{other.Address}", "--timeout", "500ms", .. words.Skip(1).SelectMany(word => (string[])["--", word])]);
+        [
+            .. words[0].Split(' '), "--endpoints", $"{one.Address},{other.Address}", "--timeout", "500ms",
+            .. words.Skip(1).SelectMany(word => (string[])["--", word]),
+        ]);
 
         ended.ExitCode.ShouldBe(3, ended.ToString());
         ended.Errors.ShouldStartWith("aq: no quorum: ");
-        clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(10), "that is the default");
+        clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(10), "--timeout must override the default of 10 s");
     }
 
     private static async Task<(int ExitCode, string Output, string Errors)> CliAsync(string endpoints, params string[] arguments)

@@ -17,7 +17,8 @@ public sealed class DurationTests
     [InlineData("vote --script-timeout 90s", 90_000)]
     [InlineData("vote --discovery-window 3", 3_000)]
     [InlineData("vote --lost 4s", 4_000)]
-    public void A_duration_without_a_unit_is_in_seconds(string line, int milliseconds) => Read(line).ShouldBe(TimeSpan.FromMilliseconds(milliseconds));
+    public void A_duration_without_a_unit_is_in_seconds(string line, int milliseconds) =>
+        Read(line).ShouldBe(TimeSpan.FromMilliseconds(milliseconds));
 
     [Theory]
     [InlineData("simulate --duration soon", "--duration: 'soon' is not a duration such as 500ms, 10s, 2m or 1h.")]
@@ -37,6 +38,8 @@ public sealed class DurationTests
     {
         var parsed = CommandLine.Build().Parse(line);
         parsed.Errors.ShouldBeEmpty();
-        return parsed.CommandResult.Command.Options.OfType<DurationOption>().Single(option => line.Contains(option.Name, StringComparison.Ordinal)).Of(parsed);
+        return parsed.CommandResult.Command.Options.OfType<DurationOption>()
+            .Single(option => line.Contains(option.Name, StringComparison.Ordinal))
+            .Of(parsed);
     }
 }

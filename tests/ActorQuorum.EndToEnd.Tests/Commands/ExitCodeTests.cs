@@ -47,7 +47,8 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [InlineData("ETCDCTL_ENDPOINTS")]
     public async Task Endpoints_can_come_from_a_variable(string variable)
     {
-        var put = await CliProcess.RunAsync(CliProcess.StartProgram("env", $"{variable}={_cluster.Endpoints}", "dotnet", CliProcess.Library, "put", "from-variable", "1"));
+        var put = await CliProcess.RunAsync(CliProcess.StartProgram(
+            "env", $"{variable}={_cluster.Endpoints}", "dotnet", CliProcess.Library, "put", "from-variable", "1"));
         put.Output.ShouldBe("OK", put.ToString());
 
         var wrong = await CliProcess.RunAsync(CliProcess.StartProgram("env", $"{variable}=here", "dotnet", CliProcess.Library, "get", "a"));
@@ -59,7 +60,7 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [InlineData("statsu", "aq: aq has no command 'statsu'. Did you mean 'status'? Try: aq --help")]
     [InlineData("member ad n4", "aq: member has no command 'ad'. Did you mean 'add'? Try: aq member --help")]
     [InlineData("something", "aq: aq has no command 'something'. Try: aq --help")]
-    public async Task A_misspelled_command_is_corrected(string line, string error)
+    public async Task A_misspelled_command_gets_a_suggestion(string line, string error)
     {
         var refused = await CliProcess.RunAsync(line.Split(' '));
         (refused.ExitCode, refused.Errors).ShouldBe((2, error));
@@ -96,7 +97,7 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_client_skips_an_endpoint_that_refuses()
+    public async Task A_client_skips_an_endpoint_that_refuses_connections()
     {
         var put = await CliProcess.RunAsync("put", "passed-over", "1", "--endpoints", "127.0.0.1:1," + _cluster.Endpoints);
 
@@ -119,7 +120,7 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [InlineData("cluster", "--nodes", "10")]
     [InlineData("run")]
     [InlineData("run", "-c", "no-such-file.conf")]
-    public async Task An_invalid_command_line_ends_with_2_and_one_line(params string[] arguments)
+    public async Task An_invalid_command_line_exits_with_code_2_and_a_one_line_error(params string[] arguments)
     {
         var wrong = await CliProcess.RunAsync(arguments);
 

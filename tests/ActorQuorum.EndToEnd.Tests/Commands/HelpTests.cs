@@ -25,7 +25,8 @@ public sealed class HelpTests
             Root.Parse(ShellWords.Split(words)[1..]).Errors.ShouldBeEmpty(example);
         }
 
-        foreach (var option in command.Options.Where(option => !option.Hidden)) option.Description.ShouldNotBeNullOrEmpty($"{name} {option.Name}");
+        foreach (var option in command.Options.Where(option => !option.Hidden))
+            option.Description.ShouldNotBeNullOrEmpty($"{name} {option.Name}");
     }
 
     [Fact]
@@ -59,7 +60,8 @@ public sealed class HelpTests
         var script = await CliProcess.RunAsync("completion", "bash");
         var file = folder.Write(
             "complete.bash",
-            script.Output + "\nCOMP_LINE='aq get key --endp' COMP_POINT=17 COMP_WORDS=(aq get key --endp) COMP_CWORD=3\n_aq_complete\necho \"${COMPREPLY[*]}\"\n"
+            script.Output + "\nCOMP_LINE='aq get key --endp' COMP_POINT=17 COMP_WORDS=(aq get key --endp) COMP_CWORD=3\n"
+            + "_aq_complete\necho \"${COMPREPLY[*]}\"\n"
             + "COMP_LINE='aq st' COMP_POINT=5 COMP_WORDS=(aq st) COMP_CWORD=1\n_aq_complete\necho \"${COMPREPLY[*]}\"\n");
 
         (await CliProcess.RunAsync(CliProcess.StartProgram("bash", file))).Output.ShouldBe("--endpoints\nstatus");

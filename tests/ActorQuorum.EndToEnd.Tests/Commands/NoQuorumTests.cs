@@ -12,7 +12,8 @@ public sealed class NoQuorumTests : IAsyncLifetime
     {
         await Cluster.StartAsync();
         await Eventually.GivesAsync("k is written", async () => await Cluster.Nodes[0].PutAsync("k", "v"), Cluster.Describe);
-        await Eventually.HoldsAsync("n1 holds it", async () => await Cluster.Nodes[0].GetAsync("k", serializable: true) == "v", Cluster.Describe);
+        await Eventually.HoldsAsync(
+            "n1 has applied k", async () => await Cluster.Nodes[0].GetAsync("k", serializable: true) == "v", Cluster.Describe);
         await Cluster.Nodes[1].KillAsync();
         await Cluster.Nodes[2].KillAsync();
         await Eventually.HoldsAsync(
@@ -22,7 +23,7 @@ public sealed class NoQuorumTests : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
-    public async Task Without_a_quorum_commands_end_with_3_except_those_that_need_none()
+    public async Task Commands_that_need_a_quorum_exit_with_code_3()
     {
         (await CliAsync("put", "k", "v")).ShouldBe((3, true));
         (await CliAsync("get", "k")).ShouldBe((3, true));
@@ -32,7 +33,7 @@ public sealed class NoQuorumTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_any_node_commands_end_with_3()
+    public async Task Commands_exit_with_code_3_when_no_node_is_running()
     {
         await Cluster.Nodes[0].KillAsync();
 

@@ -23,7 +23,7 @@ public sealed class RuntimeTests
 
     [Fact]
     [Trait("Row", "RN-8")]
-    public async Task An_unknown_runtime_is_refused_with_the_valid_ones()
+    public async Task An_unknown_runtime_is_refused_with_a_list_of_valid_runtimes()
     {
         var run = await CliProcess.RunAsync("run", "-c", "none.conf", "-r", "fibers");
         run.ExitCode.ShouldNotBe(0);
@@ -31,7 +31,7 @@ public sealed class RuntimeTests
         run.Errors.ShouldContain("threads", Case.Insensitive);
     }
 
-    /// <summary>The names of all threads. Linux keeps only 15 letters.</summary>
+    /// <summary>The names of all threads. Linux truncates them to 15 characters.</summary>
     private static string[] ThreadNames(int process) => [.. Directory.GetDirectories($"/proc/{process}/task").Select(NameOf)];
 
     private static string NameOf(string task)
@@ -42,7 +42,7 @@ public sealed class RuntimeTests
         }
         catch (IOException)
         {
-            // Threads of the pool come and go.
+            // The thread exited after the directory was listed.
             return "";
         }
     }

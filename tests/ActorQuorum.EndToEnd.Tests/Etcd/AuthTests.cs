@@ -11,7 +11,7 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Nobody = "";
 
-    // The two keys a and x. The user alice has permissions for a..b and for reading c.
+    // In base64, YQ== is a, Yg== is b, Yw== is c and eA== is x. The user alice may read and write [a, b), and read c.
     private static readonly (string Path, string Body)[] s_requests =
     [
         ("kv/put", """{"key":"YQ=="}"""),
@@ -50,7 +50,10 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
 
     private readonly RealEtcd _etcd = new();
     private readonly RealCluster _ours = new(1);
-    private readonly Dictionary<string, (string Etcd, string Ours)> _tokens = new() { [Nobody] = ("", ""), ["stranger"] = ("abc.12", "abc.12") };
+    private readonly Dictionary<string, (string Etcd, string Ours)> _tokens = new()
+    {
+        [Nobody] = ("", ""), ["stranger"] = ("abc.12", "abc.12"),
+    };
 
     public async Task InitializeAsync()
     {
@@ -92,7 +95,7 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
             foreach (var (path, body) in s_requests)
                 await SameAsync(path, body, user);
 
-        // A change of the password makes the token invalid.
+        // Changing the password invalidates the token.
         await SameAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "alice");
         await SameAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "root");
         await SameAsync("kv/range", """{"key":"YQ=="}""", "alice");
@@ -114,7 +117,8 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
     private async Task LogInAsync(string user, string password)
     {
         var body = JsonSerializer.Serialize(new { name = user, password });
-        var (etcd, ours) = (await AskAsync(_etcd.ClientAddress, "auth/authenticate", body, ""), await AskAsync(Ours, "auth/authenticate", body, ""));
+        var etcd = await AskAsync(_etcd.ClientAddress, "auth/authenticate", body, "");
+        var ours = await AskAsync(Ours, "auth/authenticate", body, "");
         (etcd.Status, ours.Status).ShouldBe((HttpStatusCode.OK, HttpStatusCode.OK), ours.Body);
         _tokens[user] = (TokenOf(etcd.Body), TokenOf(ours.Body));
     }
@@ -131,7 +135,8 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
 
         // Debian's etcd 3.4 answers 412 to a failed precondition, and etcd 3.5 answers 400.
         if (etcd.Status == HttpStatusCode.PreconditionFailed) etcd.Status = HttpStatusCode.BadRequest;
-        (ours.Status, OwnNumbers().Replace(ours.Body, "own")).ShouldBe((etcd.Status, OwnNumbers().Replace(etcd.Body, "own")), $"{path} {body} as '{user}'");
+        (ours.Status, OwnNumbers().Replace(ours.Body, "own"))
+            .ShouldBe((etcd.Status, OwnNumbers().Replace(etcd.Body, "own")), $"{path} {body} as '{user}'");
     }
 
     private static async Task<(HttpStatusCode Status, string Body)> AskAsync(string address, string path, string body, string token)

@@ -37,14 +37,15 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     }
 
     [SkippableFact]
-    public async Task A_put_that_keeps_a_missing_or_given_value_is_refused()
+    public async Task Invalid_uses_of_ignore_value_and_ignore_lease_are_refused()
     {
         await RefusedAsync(3, NotFound, new PutRequest { Key = Bytes("keep/no"), IgnoreValue = true });
         await RefusedAsync(3, NotFound, new PutRequest { Key = Bytes("keep/no"), Value = Bytes("v"), IgnoreLease = true });
         await RefusedAsync(3, "etcdserver: value is provided", new PutRequest { Key = Bytes("k"), Value = Bytes("v"), IgnoreValue = true });
         await RefusedAsync(3, "etcdserver: lease is provided", new PutRequest { Key = Bytes("k"), Lease = 7, IgnoreLease = true });
         await RefusedAsync(3, NotFound, Do(new PutRequest { Key = Bytes("keep/no"), IgnoreValue = true }));
-        await RefusedAsync(3, "etcdserver: value is provided", Else(new PutRequest { Key = Bytes("k"), Value = Bytes("v"), IgnoreValue = true }));
+        await RefusedAsync(
+            3, "etcdserver: value is provided", Else(new PutRequest { Key = Bytes("k"), Value = Bytes("v"), IgnoreValue = true }));
 
         await AcceptedAsync(Put("keep/yes", "old"));
         var kept = await AcceptedAsync(new PutRequest { Key = Bytes("keep/yes"), IgnoreValue = true, PrevKv = true });
@@ -79,7 +80,8 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await AcceptedAsync(Do([.. Enumerable.Range(0, 128).Select(i => Put($"many/{i}"))]));
         await RefusedAsync(3, TooMany, Do([.. Enumerable.Range(0, 129).Select(i => Put($"many/{i}"))]));
         await RefusedAsync(3, TooMany, Else([.. Enumerable.Range(0, 129).Select(_ => Get("a"))]));
-        await RefusedAsync(3, TooMany, new TxnRequest { Compare = { Enumerable.Range(0, 129).Select(_ => new Compare { Key = Bytes("a") }) } });
+        await RefusedAsync(
+            3, TooMany, new TxnRequest { Compare = { Enumerable.Range(0, 129).Select(_ => new Compare { Key = Bytes("a") }) } });
 
         // A nested transaction shares the limit of the outer one.
         await AcceptedAsync(Do([Do([.. Enumerable.Range(0, 127).Select(_ => Get("a"))])]));
@@ -88,7 +90,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     }
 
     [SkippableFact]
-    public async Task A_repeated_key_is_refused_like_by_etcd()
+    public async Task Duplicate_keys_are_refused_as_in_etcd()
     {
         TxnRequest[] refused =
         [
@@ -127,7 +129,9 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     {
         var half = ByteString.CopyFrom(new byte[800_000]);
         await RefusedAsync(3, TooLarge, new PutRequest { Key = Bytes("large"), Value = ByteString.CopyFrom(new byte[3 << 19]) });
-        await RefusedAsync(3, TooLarge, Do(new PutRequest { Key = Bytes("large/a"), Value = half }, new PutRequest { Key = Bytes("large/b"), Value = half }));
+        await RefusedAsync(
+            3, TooLarge,
+            Do(new PutRequest { Key = Bytes("large/a"), Value = half }, new PutRequest { Key = Bytes("large/b"), Value = half }));
         await RefusedAsync(3, TooLarge, new DeleteRangeRequest { Key = ByteString.CopyFrom(new byte[3 << 19]) });
         await RefusedAsync(
             8, "grpc: received message larger than max (3145733 vs. 2097152)",
@@ -158,7 +162,8 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
             await RefusedAsync(11, Compacted, Compact(-7, physical: true));
             await RefusedAsync(11, Future, Compact(last + 1));
             await RefusedAsync(11, Compacted, Get("c/a", "", compacted - 1));
-            await RefusedAsync(11, Compacted, new RangeRequest { Key = All, RangeEnd = All, Revision = 1, CountOnly = true, Serializable = true });
+            await RefusedAsync(
+                11, Compacted, new RangeRequest { Key = All, RangeEnd = All, Revision = 1, CountOnly = true, Serializable = true });
             await RefusedAsync(11, Compacted, Do(Get("c/a", "", compacted - 1)));
             await RefusedAsync(11, Compacted, Do(Put("c/a"), Do(Get("c/a", "", compacted - 1))));
             for (var revision = compacted; revision <= last; revision++)
@@ -196,9 +201,10 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     }
 
     [SkippableFact]
-    public async Task Ranges_are_sorted_and_limited_like_by_etcd()
+    public async Task Ranges_are_sorted_and_limited_as_in_etcd()
     {
-        foreach (var (key, value) in new[] { ("s/b", "3"), ("s/a", "2"), ("s/d", "1"), ("s/c", "2"), ("s/a", "9"), ("s/d", "0"), ("s/d", "5") })
+        var puts = new[] { ("s/b", "3"), ("s/a", "2"), ("s/d", "1"), ("s/c", "2"), ("s/a", "9"), ("s/d", "0"), ("s/d", "5") };
+        foreach (var (key, value) in puts)
             await AcceptedAsync(Put(key, value));
         await AcceptedAsync(Delete("s/b"));
         await AcceptedAsync(Put("s/b", "4"));
@@ -209,11 +215,17 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
             {
                 for (var limit = -1; limit <= 5; limit++)
                 {
-                    var range = new RangeRequest { Key = Bytes("s/"), RangeEnd = Bytes("s0"), SortTarget = target, SortOrder = order, Limit = limit };
+                    var range = new RangeRequest
+                    {
+                        Key = Bytes("s/"), RangeEnd = Bytes("s0"), SortTarget = target, SortOrder = order, Limit = limit,
+                    };
                     await AcceptedAsync(range);
                     await AcceptedAsync(new RangeRequest(range) { Revision = last - 2 });
                     await AcceptedAsync(new RangeRequest(range) { KeysOnly = true, MinModRevision = last - 4 });
-                    await AcceptedAsync(new RangeRequest(range) { MaxModRevision = last - 3, MinCreateRevision = last - 7, MaxCreateRevision = last });
+                    await AcceptedAsync(new RangeRequest(range)
+                    {
+                        MaxModRevision = last - 3, MinCreateRevision = last - 7, MaxCreateRevision = last,
+                    });
                     await AcceptedAsync(new RangeRequest(range) { CountOnly = true, MaxModRevision = 1 });
                 }
             }
@@ -231,11 +243,12 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await AcceptedAsync(Put("cmp/a", "1"));
         await AcceptedAsync(Put("cmp/a", "2"));
         await AcceptedAsync(Put("cmp/b", ""));
+        var ranges = new[] { ("cmp/a", ""), ("cmp/b", ""), ("cmp/no", ""), ("cmp/", "cmp0"), ("cmp/z", ToTheEnd), ("cmp/z", "cmp/y") };
         for (var target = 0; target <= 5; target++)
         {
             for (var result = 0; result <= 4; result++)
             {
-                foreach (var (key, end) in new[] { ("cmp/a", ""), ("cmp/b", ""), ("cmp/no", ""), ("cmp/", "cmp0"), ("cmp/z", ToTheEnd), ("cmp/z", "cmp/y") })
+                foreach (var (key, end) in ranges)
                 {
                     foreach (var union in Unions(pair.Revision))
                     {

@@ -5,8 +5,8 @@ using Grpc.Core;
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
 /// <summary>
-/// A real etcd and a node, both empty at first. Each call is sent to both, and their answers must be equal, with the exception of cluster
-/// ids, member ids and terms.
+/// A real etcd and an ActorQuorum node, both initially empty. Each call goes to both servers, and the responses must be equal except
+/// for cluster ids, member ids and terms.
 /// </summary>
 public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
 {
@@ -18,10 +18,8 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
     private WireCaller? _etcdCaller;
     private WireCaller? _ourCaller;
 
-    /// <summary>The current revision of both.</summary>
     public long Revision { get; private set; } = 1;
 
-    /// <summary>The addresses of etcd and of the node.</summary>
     internal (string Etcd, string Ours) Addresses => (_etcd.ClientAddress, _ours.Nodes[0].ClientAddress);
 
     public async Task InitializeAsync()
@@ -44,7 +42,7 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
         await _ours.DisposeAsync();
     }
 
-    /// <summary>Sends a call to both, and returns the common answer.</summary>
+    /// <summary>Sends a call to both servers, asserts that the responses match, and returns etcd's response.</summary>
     internal async Task<WireAnswer> SameAsync(KeyValueCall call)
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
@@ -82,5 +80,5 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
         return answer;
     }
 
-    private string Story() => "etcd's answer is the expected one. The last requests:\n" + string.Join('\n', _lately);
+    private string Story() => "The expected value is etcd's response. The last requests:\n" + string.Join('\n', _lately);
 }

@@ -7,8 +7,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
 /// <summary>
-/// Sends the same JSON to a real etcd's gateway and to a node's, both empty at first. The status, the content type and the JSON of the answers
-/// must be the same. Only ids, terms, sizes and white space can differ.
+/// Sends the same JSON to the gateways of a real etcd and an ActorQuorum node, both initially empty. The responses must have the same
+/// status, content type and JSON, except for ids, terms, sizes and white space.
 /// </summary>
 [Trait("Row", "RN-8")]
 public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
@@ -49,7 +49,8 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         await SameAsync("/v3/kv/range", """{"key":"Zm9v","revision":"99"}""");
         await SameAsync("/v3/kv/txn", """
             {"compare":[{"result":"EQUAL","target":"VALUE","key":"Zm9v","value":"YmF6"}],
-             "success":[{"requestPut":{"key":"Zm9v","value":"eA=="}},{"request_range":{"key":"Zm9v"}},{"request_delete_range":{"key":"Zm9vMg==","prev_kv":true}}],
+             "success":[{"requestPut":{"key":"Zm9v","value":"eA=="}},{"request_range":{"key":"Zm9v"}},
+                        {"request_delete_range":{"key":"Zm9vMg==","prev_kv":true}}],
              "failure":[{"request_range":{"key":"Zm9v"}}]}
             """);
         await SameAsync("/v3/kv/txn", """{"compare":[{"result":"LESS","target":"MOD","key":"Zm9v","mod_revision":"1"}]}""");
@@ -91,7 +92,9 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
         await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
         await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"78"}""", timeout: "4S");
-        await Eventually.HoldsAsync("nobody waits for the lock any more", async () => await CandidatesAsync(_etcd.ClientAddress) == "1" && await CandidatesAsync(Ours) == "1");
+        await Eventually.HoldsAsync(
+            "no client is waiting for the lock",
+            async () => await CandidatesAsync(_etcd.ClientAddress) == "1" && await CandidatesAsync(Ours) == "1");
         await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"79"}""");
         await SameAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
         await SameAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
@@ -103,32 +106,37 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         await SameAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"79","value":"dHdv"}""");
         await SameAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
         await SameAsync("/v3/election/proclaim", "{}");
-        await SameAsync("/v3/election/proclaim", """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"},"value":"eA=="}""");
+        await SameAsync(
+            "/v3/election/proclaim",
+            """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"},"value":"eA=="}""");
         await SameAsync("/v3/election/resign", "{}");
         await SameAsync("/v3/election/resign", """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"}}""");
         await SameAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
     }
 
     [SkippableFact]
-    public async Task Refused_requests_have_the_same_texts()
+    public async Task Refused_requests_have_the_same_error_messages()
     {
         await SameAsync("/v3/kv/put", """{"key":"YQ==","value":"Yg==","lease":"77"}""");
         await SameAsync("/v3/kv/put", """{"value":"Yg=="}""");
         await SameAsync("/v3/kv/put", """{"key":"bm8=","ignore_value":true}""");
         await SameAsync("/v3/kv/txn", """{"success":[{"request_put":{"key":"YQ=="}},{"request_put":{"key":"YQ=="}}]}""");
         await SameAsync("/v3/kv/txn", """{"success":[{}]}""");
-        await SameAsync("/v3/kv/txn", $$"""{"success":[{{string.Join(',', Enumerable.Repeat("{\"request_range\":{\"key\":\"YQ==\"}}", 129))}}]}""");
+        await SameAsync(
+            "/v3/kv/txn",
+            $$"""{"success":[{{string.Join(',', Enumerable.Repeat("{\"request_range\":{\"key\":\"YQ==\"}}", 129))}}]}""");
         await SameAsync("/v3/kv/put", Put(1_600_000));
         await SameAsync("/v3/kv/put", Put(3_000_000));
         await SameAsync("/v3/kv/range", """{"key":"YQ=="}""", timeout: "1x");
         await SameAsync("/v3/kv/range", """{"key":"YQ=="}""");
     }
 
-    /// <summary>The texts differ, because they name the parser's types.</summary>
+    /// <summary>Only the status is compared, because the error messages contain type names from each server's parser.</summary>
     [SkippableFact]
     public async Task Bad_json_and_bad_base64_have_the_same_status()
     {
-        string[] bodies = ["{", "{\"key\"", "{\"key\":\"Zm9v\",}", "{key:1}", "{\"key\":tru}", "[]", "}", "x", "5", "\"x\"", "true", "", " "];
+        string[] bodies =
+            ["{", "{\"key\"", "{\"key\":\"Zm9v\",}", "{key:1}", "{\"key\":tru}", "[]", "}", "x", "5", "\"x\"", "true", "", " "];
         string[] keys = ["\"!\"", "\"YQ=x\"", "5", "true", "{}"];
         string[] limits = ["\"5\"", "\"5x\"", "1.5", "9223372036854775808", "\"-1\"", "true", "{}", "null"];
         string[] orders = ["\"ASCEND\"", "2", "\"BAD\"", "true", "{}"];
@@ -154,14 +162,17 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
 
-        // A server that needs more than a second for its answer is not healthy.
+        // Retry, because a server reports itself as unhealthy if its check takes more than a second.
         var (etcd, ours) = (await HealthyAsync(_etcd.ClientAddress), await HealthyAsync(Ours));
 
         // etcd 3.5 adds a reason, and etcd 3.4 does not.
         ours.Replace(",\"reason\":\"\"", "", StringComparison.Ordinal).ShouldBe(etcd);
 
         static Task<string> HealthyAsync(string address) => Eventually.GivesAsync(
-            $"{address} is healthy", async () => await AskAsync(address, "/health", null, HttpMethod.Get) is { Status: HttpStatusCode.OK } answer ? answer.Body : null);
+            $"{address} is healthy",
+            async () => await AskAsync(address, "/health", null, HttpMethod.Get) is { Status: HttpStatusCode.OK } answer
+                ? answer.Body
+                : null);
     }
 
     private string Ours => _ours.Nodes[0].ClientAddress;
@@ -179,7 +190,9 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
     private static partial Regex Count();
 
     /// <summary>Matches values that differ between two servers.</summary>
-    [GeneratedRegex("\"(cluster_id|member_id|raft_term|ID|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|version|name)\":\"[^\"]*\"|http://[^\"]*")]
+    [GeneratedRegex(
+        "\"(cluster_id|member_id|raft_term|ID|leader|raftIndex|raftTerm|raftAppliedIndex"
+        + "|dbSize|dbSizeInUse|version|name)\":\"[^\"]*\"|http://[^\"]*")]
     private static partial Regex OwnNumbers();
 
     private async Task SameAsync(string path, string? body, HttpMethod? verb = null, string? timeout = null)
@@ -217,9 +230,10 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
             text = json.ToJsonString();
         }
 
-        // The "version" of a key must be the same. Only that of a server can differ.
+        // A key's "version" must match. Only the server's version may differ.
         var isStatus = path.EndsWith("/status", StringComparison.Ordinal) || path.EndsWith("/list", StringComparison.Ordinal);
-        var shown = OwnNumbers().Replace(text, own => own.Value.StartsWith("\"version", StringComparison.Ordinal) && !isStatus ? own.Value : "own");
+        var shown = OwnNumbers().Replace(
+            text, own => own.Value.StartsWith("\"version", StringComparison.Ordinal) && !isStatus ? own.Value : "own");
 
         // etcd 3.4 returns 412 here, and etcd 3.5 returns 400.
         var status = response.StatusCode == HttpStatusCode.PreconditionFailed ? HttpStatusCode.BadRequest : response.StatusCode;

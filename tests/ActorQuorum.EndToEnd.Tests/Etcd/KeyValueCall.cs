@@ -4,10 +4,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
-/// <summary>A call of etcd's KV or Lease service.</summary>
+/// <summary>A call to etcd's KV or Lease service.</summary>
 internal sealed record KeyValueCall(string Method, IMessage Request, MessageParser Parser)
 {
-    /// <summary>The range_end of a range from the first key to the end.</summary>
+    /// <summary>The range_end that selects all keys from the start key onwards.</summary>
     public const string ToTheEnd = "\0";
 
     public static implicit operator KeyValueCall(RangeRequest range) => new("/etcdserverpb.KV/Range", range, RangeResponse.Parser);
@@ -22,14 +22,17 @@ internal sealed record KeyValueCall(string Method, IMessage Request, MessagePars
     public static implicit operator KeyValueCall(CompactionRequest compaction) =>
         new("/etcdserverpb.KV/Compact", compaction, CompactionResponse.Parser);
 
-    public static implicit operator KeyValueCall(LeaseGrantRequest grant) => new("/etcdserverpb.Lease/LeaseGrant", grant, LeaseGrantResponse.Parser);
+    public static implicit operator KeyValueCall(LeaseGrantRequest grant) =>
+        new("/etcdserverpb.Lease/LeaseGrant", grant, LeaseGrantResponse.Parser);
 
-    public static implicit operator KeyValueCall(LeaseRevokeRequest revoke) => new("/etcdserverpb.Lease/LeaseRevoke", revoke, LeaseRevokeResponse.Parser);
+    public static implicit operator KeyValueCall(LeaseRevokeRequest revoke) =>
+        new("/etcdserverpb.Lease/LeaseRevoke", revoke, LeaseRevokeResponse.Parser);
 
     public static implicit operator KeyValueCall(LeaseTimeToLiveRequest request) =>
         new("/etcdserverpb.Lease/LeaseTimeToLive", request, LeaseTimeToLiveResponse.Parser);
 
-    public static implicit operator KeyValueCall(LeaseLeasesRequest request) => new("/etcdserverpb.Lease/LeaseLeases", request, LeaseLeasesResponse.Parser);
+    public static implicit operator KeyValueCall(LeaseLeasesRequest request) =>
+        new("/etcdserverpb.Lease/LeaseLeases", request, LeaseLeasesResponse.Parser);
 
     public static ByteString Bytes(string text) => ByteString.CopyFrom(text, Encoding.Latin1);
 
@@ -47,7 +50,7 @@ internal sealed record KeyValueCall(string Method, IMessage Request, MessagePars
     /// </summary>
     public static TxnRequest Do(params IMessage[] operations) => new() { Success = { operations.Select(Operation) } };
 
-    /// <summary>A transaction that executes its failure branch.</summary>
+    /// <summary>A transaction with the operations in its failure branch. It has no comparisons, so they never run.</summary>
     public static TxnRequest Else(params IMessage[] operations) => new() { Failure = { operations.Select(Operation) } };
 
     public static RequestOp Operation(IMessage request) => request switch
@@ -56,7 +59,7 @@ internal sealed record KeyValueCall(string Method, IMessage Request, MessagePars
         PutRequest put => new RequestOp { RequestPut = put },
         DeleteRangeRequest delete => new RequestOp { RequestDeleteRange = delete },
         TxnRequest txn => new RequestOp { RequestTxn = txn },
-        _ => throw new ArgumentException($"no operation of a txn: {request.Descriptor.Name}", nameof(request)),
+        _ => throw new ArgumentException($"not a txn operation: {request.Descriptor.Name}", nameof(request)),
     };
 
     public override string ToString()

@@ -4,7 +4,7 @@ using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
-/// <summary>Random calls about leases and their keys to a real etcd and to a node. No lease expires meanwhile.</summary>
+/// <summary>Sends random lease and key requests to a real etcd and to a node. No lease expires during the test.</summary>
 public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
 {
     private const int Leases = 4;

@@ -6,9 +6,8 @@ using static ActorQuorum.KeyValues.Etcd.RangeRequest.Types;
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
 /// <summary>
-/// Random KV requests of all kinds, including invalid ones. Two kinds are left out because they crash etcd 3.4: an unknown sort target, and
-/// a
-/// transaction that deletes a key with a range to the end and then puts it with its old value.
+/// Generates random KV requests, including invalid requests. Two cases are omitted because they crash etcd 3.4: an unknown sort
+/// target, and a transaction that deletes an open-ended range and then puts one of its keys with ignore_value.
 /// </summary>
 internal sealed class RandomCalls(int seed, int keys)
 {
@@ -16,7 +15,7 @@ internal sealed class RandomCalls(int seed, int keys)
     private long _revision = 1;
     private long _compacted;
 
-    /// <summary>Returns the next call. The stores are at this revision.</summary>
+    /// <summary>Returns the next call, given the current revision of both stores.</summary>
     public KeyValueCall Next(long revision)
     {
         _revision = revision;
@@ -44,7 +43,7 @@ internal sealed class RandomCalls(int seed, int keys)
         return put;
     }
 
-    // Mostly deletes few keys, because otherwise the store would never grow.
+    // Usually deletes only a few keys, because otherwise the store would never grow.
     private DeleteRangeRequest Delete(bool mayBeOpen)
     {
         var first = _random.Next(keys);

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
 /// <summary>
-/// Compares the answers to random KV requests between a real etcd and a node. A failure prints the seed, which repeats the requests.
+/// Compares the answers to random KV requests between a real etcd and a node. A failure prints the seed that reproduces it.
 /// </summary>
 [Trait("Row", "RN-2")]
 public sealed class RandomCallsTests(ITestOutputHelper output)
@@ -19,10 +19,10 @@ public sealed class RandomCallsTests(ITestOutputHelper output)
     [SkippableTheory]
     [InlineData(1, Few)]
     [InlineData(2, Many)]
-    public Task Random_requests_get_the_answers_of_etcd(int seed, int keys) => ReplayAsync(seed, keys);
+    public Task Random_requests_from_a_fixed_seed_match_etcd(int seed, int keys) => ReplayAsync(seed, keys);
 
     [SkippableFact]
-    public Task New_random_requests_get_the_answers_of_etcd()
+    public Task Random_requests_from_a_new_seed_match_etcd()
     {
         var seed = (int)(DateTime.UtcNow.Ticks >> 16) & int.MaxValue;
         return ReplayAsync(seed, seed % 2 == 0 ? Few : Many);

@@ -5,15 +5,14 @@ using static ActorQuorum.KeyValues.Etcd.RangeRequest.Types;
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 
 /// <summary>
-/// etcd sorts more than a dozen keys in an unstable way, so keys with equal sort values have any order. This class only compares the sort
-/// values,
-/// and the set of keys with each value unless the limit truncates it.
+/// etcd's sort is unstable for more than 12 keys, so keys that tie can appear in any order. This class compares each group of tied
+/// keys as a set. If the limit truncates a group, it compares only the sort value.
 /// </summary>
 internal static class TieOrder
 {
     private const int StableUpTo = 12;
 
-    /// <summary>Returns etcd's answer with the node's order of keys that have equal sort values.</summary>
+    /// <summary>Returns etcd's response with tied keys rearranged into our node's order.</summary>
     public static IMessage? Like(IMessage? ours, IMessage? etcds, IMessage request)
     {
         switch (ours, etcds, request)
@@ -25,7 +24,8 @@ internal static class TieOrder
                 for (var i = 0; i < Math.Min(our.Responses.Count, etcd.Responses.Count); i++)
                 {
                     if (operations[i].RequestRange is { } nestedRange)
-                        etcd.Responses[i].ResponseRange = Like(our.Responses[i].ResponseRange, etcd.Responses[i].ResponseRange, nestedRange);
+                        etcd.Responses[i].ResponseRange =
+                            Like(our.Responses[i].ResponseRange, etcd.Responses[i].ResponseRange, nestedRange);
                     else if (operations[i].RequestTxn is { } nestedTxn)
                         Like(our.Responses[i].ResponseTxn, etcd.Responses[i].ResponseTxn, nestedTxn);
                 }

@@ -32,7 +32,7 @@ public sealed class WatchGatewayTests(EtcdPair pair) : IClassFixture<EtcdPair>
         return new(await response.Content.ReadAsStreamAsync());
     }
 
-    /// <summary>Reads lines until they contain this number of events. The number in each line depends on timing.</summary>
+    /// <summary>Reads lines until the given number of events has arrived. The number of events per line depends on timing.</summary>
     private static async Task<string[]> ReadAsync(StreamReader lines, int events)
     {
         var said = new List<string>();

@@ -27,7 +27,7 @@ internal sealed class WatchPair : IDisposable
 
     public Task CancelAsync(long id) => SendAsync(new() { CancelRequest = new() { WatchId = id } });
 
-    /// <summary>Reads this number of events and other answers from both, and returns them as text.</summary>
+    /// <summary>Reads the given number of events or control responses from both streams, and asserts that they match.</summary>
     public async Task<string[]> SameAsync(int count)
     {
         var (etcd, ours) = (await ReadAsync(_calls[0], count), await ReadAsync(_calls[1], count));
@@ -42,8 +42,8 @@ internal sealed class WatchPair : IDisposable
     }
 
     /// <summary>
-    /// The number of revisions in an answer depends on timing. Within a revision, etcd orders changes by operation, and ActorQuorum orders
-    /// them by key.
+    /// Flattens and sorts the events, because the number of revisions per response depends on timing. Also, within a revision, etcd
+    /// orders changes by operation while ActorQuorum orders them by key.
     /// </summary>
     private static async Task<string[]> ReadAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, int count)
     {
@@ -51,9 +51,11 @@ internal sealed class WatchPair : IDisposable
         var said = new List<(long Watch, long Revision, string Text)>();
         while (said.Count < count)
         {
-            if (!await call.ResponseStream.MoveNext(timeout.Token)) throw new InvalidOperationException($"the stream ended after: {string.Join('\n', said)}");
+            if (!await call.ResponseStream.MoveNext(timeout.Token))
+                throw new InvalidOperationException($"the stream ended after: {string.Join('\n', said)}");
             var answer = call.ResponseStream.Current;
-            answer.Header.Revision.ShouldBeGreaterThanOrEqualTo(answer.Events.Select(change => change.Kv.ModRevision).DefaultIfEmpty().Max());
+            answer.Header.Revision.ShouldBeGreaterThanOrEqualTo(
+                answer.Events.Select(change => change.Kv.ModRevision).DefaultIfEmpty().Max());
             foreach (var change in answer.Events)
                 said.Add((answer.WatchId, change.Kv.ModRevision, $"{answer.WatchId}: {change}"));
             if (answer.Events.Count > 0) continue;
@@ -62,6 +64,7 @@ internal sealed class WatchPair : IDisposable
         }
 
         // The order between watches depends on timing, too.
-        return [.. said.OrderBy(line => line.Watch).ThenBy(line => line.Revision).ThenBy(line => line.Text, StringComparer.Ordinal).Select(line => line.Text)];
+        var sorted = said.OrderBy(line => line.Watch).ThenBy(line => line.Revision).ThenBy(line => line.Text, StringComparer.Ordinal);
+        return [.. sorted.Select(line => line.Text)];
     }
 }

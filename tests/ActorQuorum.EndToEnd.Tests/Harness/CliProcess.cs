@@ -3,10 +3,9 @@ using System.Globalization;
 
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
-/// <summary>A process of the command <c>aq</c>. The end of the test kills it.</summary>
+/// <summary>A child process, usually <c>aq</c>, with captured output. Disposing it kills the process.</summary>
 internal sealed class CliProcess : IAsyncDisposable
 {
-    /// <summary>The path of the command, for <c>dotnet</c>.</summary>
     public static readonly string Library = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -63,7 +62,7 @@ internal sealed class CliProcess : IAsyncDisposable
         return new(start);
     }
 
-    /// <summary>Runs a command, and waits until it ends.</summary>
+    /// <summary>Runs a command, and waits until it exits.</summary>
     public static async Task<CliProcess> RunAsync(params IEnumerable<string> arguments) => await RunAsync(Start(arguments));
 
     public static async Task<CliProcess> RunAsync(CliProcess process)
@@ -99,7 +98,7 @@ internal sealed class CliProcess : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"The process still runs after {(within ?? Timeout).TotalSeconds} s. {this}");
+            throw new TimeoutException($"The process is still running after {(within ?? Timeout).TotalSeconds} s. {this}");
         }
 
         return _process.ExitCode;
@@ -109,7 +108,8 @@ internal sealed class CliProcess : IAsyncDisposable
         $"prints \"{text}\"", () => (Output + Errors).Contains(text, StringComparison.Ordinal), ToString);
 
     public override string ToString() =>
-        $"Process {_id} {(_process.HasExited ? $"has ended with {_process.ExitCode}" : "runs")}. Its output:\n{Output}\nIts errors:\n{Errors}";
+        $"Process {_id} {(_process.HasExited ? $"exited with code {_process.ExitCode}" : "is running")}. "
+        + $"Its output:\n{Output}\nIts errors:\n{Errors}";
 
     public async ValueTask DisposeAsync()
     {

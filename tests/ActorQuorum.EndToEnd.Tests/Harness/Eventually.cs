@@ -2,7 +2,7 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
-/// <summary>Polls until a condition is true. The deadline is long enough for a busy machine. A node that does not answer yet is asked again.</summary>
+/// <summary>Polls until a condition is true, retrying failed calls. The deadline is long enough for a busy machine.</summary>
 internal static class Eventually
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -38,7 +38,8 @@ internal static class Eventually
             }
             catch (OperationCanceledException)
             {
-                throw new TimeoutException($"Not true within {(within ?? Timeout).TotalSeconds} s: {what}.{unanswered} {describe?.Invoke()}");
+                throw new TimeoutException(
+                    $"Not true within {(within ?? Timeout).TotalSeconds} s: {what}.{unanswered} {describe?.Invoke()}");
             }
         }
     }

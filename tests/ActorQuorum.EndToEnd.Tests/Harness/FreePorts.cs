@@ -4,8 +4,7 @@ using System.Net.Sockets;
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
 /// <summary>
-/// Finds free ports on loopback, below the range that the system uses for outgoing connections. Each port is returned once until all were
-/// used.
+/// Finds free loopback ports below the ephemeral range. A port is not reused until the whole range has been handed out.
 /// </summary>
 internal static class FreePorts
 {
@@ -14,7 +13,7 @@ internal static class FreePorts
     private const int First = 10_000;
     private const int Last = 27_000;
 
-    // Above the ports that the system and the tests with TCP use.
+    // Above both the ephemeral range and the tests' TCP ports.
     private const int FirstUdp = 61_100;
 
     private static readonly Lock s_lock = new();

@@ -5,7 +5,10 @@ namespace ActorQuorum.EndToEnd.Tests.Harness;
 /// <summary>A cluster of real processes on loopback, each started from a configuration file.</summary>
 internal sealed class RealCluster : IAsyncDisposable
 {
-    /// <summary>Settings for tests that need the same leader to the end. With the default, a machine that stalls for half a second gets another one.</summary>
+    /// <summary>
+    /// Settings for tests that need the same leader throughout. With the default timeout, a stall of half a second triggers an
+    /// election.
+    /// </summary>
     public const string SteadyLeader = "actorquorum.election.timeout = 3s\n";
 
     private readonly ScratchFolder _folder = new();
@@ -66,14 +69,15 @@ internal sealed class RealCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    /// <summary>A node that is not a founder. Its file names only itself. The test starts it.</summary>
+    /// <summary>Configures an additional node, but does not start it. It is not a founder, so its file lists only itself.</summary>
     public RealNode Newcomer(string clusterName = "e2e")
     {
         var node = Describe(_nodes.Count + 1);
         _nodes.Add(node);
         _folder.Write(
             Path.GetFileName(node.ConfigFile),
-            MembersConfig(clusterName, [node]) + NodeConfig(node.Name, node.DataDirectory).Replace("include \"cluster.conf\"\n", "", StringComparison.Ordinal));
+            MembersConfig(clusterName, [node])
+            + NodeConfig(node.Name, node.DataDirectory).Replace("include \"cluster.conf\"\n", "", StringComparison.Ordinal));
         return node;
     }
 

@@ -12,7 +12,7 @@ internal sealed class RealNode : IAsyncDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
-    // Each process gets a new client, because the connection of the old one ends with its process.
+    // Recreated on each start, because the previous client's connection died with the previous process.
     private Endpoint? _client;
 
     public required string Name { get; init; }

@@ -20,7 +20,8 @@ internal sealed class Scripts : IDisposable
     {
         var path = Path.Combine(Folder, name);
         File.WriteAllText(path, $"#!/bin/sh\necho \"{name} {variables}\" >> '{Notes}'\n{then}\n");
-        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return path;
     }
 
@@ -28,7 +29,7 @@ internal sealed class Scripts : IDisposable
     public string[] Noted() => File.Exists(Notes) ? File.ReadAllLines(Notes) : [];
 
     public Task NotesAsync(string line) =>
-        Eventually.HoldsAsync($"a script notes \"{line}\"", () => Noted().Contains(line), () => string.Join('\n', Noted()));
+        Eventually.HoldsAsync($"a script records \"{line}\"", () => Noted().Contains(line), () => string.Join('\n', Noted()));
 
     public void Dispose() => _scratch.Dispose();
 }

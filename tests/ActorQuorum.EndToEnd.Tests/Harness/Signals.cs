@@ -16,7 +16,7 @@ internal static class Signals
     {
         if (SendSignal(processId, signal) == 0) return;
 
-        // A process can end by itself just before it is killed.
+        // A process can exit by itself just before it is killed.
         (signal, Marshal.GetLastPInvokeError()).ShouldBe((Kill, NoSuchProcess));
     }
 

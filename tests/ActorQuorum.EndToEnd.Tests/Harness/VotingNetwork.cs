@@ -4,18 +4,20 @@ using System.Net.Sockets;
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
 /// <summary>
-/// Processes of <c>aq vote</c> that find each other by broadcasts on loopback. Each network has its own UDP port, so that tests do not
-/// affect
-/// each other.
+/// A set of <c>aq vote</c> processes that discover each other by broadcast on loopback. Each network has its own UDP port, which
+/// isolates the tests from each other.
 /// </summary>
 internal sealed class VotingNetwork : IAsyncDisposable
 {
     public const string Broadcast = "127.255.255.255";
 
-    /// <summary>When a silent node is lost. With the default, another master is elected whenever a process stalls for a moment.</summary>
+    /// <summary>The value for <c>--lost</c>. With the default, even a brief stall would cause a new master to be elected.</summary>
     public const string Lost = "4s";
 
-    /// <summary>Short for the first node. All others must find it before they elect themselves, even on a busy machine.</summary>
+    /// <summary>
+    /// The first node has no peers to discover. Later nodes need enough time to find it before they elect themselves, even on a busy
+    /// machine.
+    /// </summary>
     private const string FirstWindow = "700ms";
     private const string LaterWindow = "5s";
 
@@ -27,13 +29,9 @@ internal sealed class VotingNetwork : IAsyncDisposable
 
     public int BroadcastPort { get; } = FreePorts.Broadcast();
 
-    /// <summary>The TCP port of a node. Numbers start with 1.</summary>
+    /// <summary>The TCP port of a node. Numbers start at 1.</summary>
     public int Port(int number) => _basePort + number;
 
-    /// <summary>Starts a node.</summary>
-    /// <param name="name">Its name. Null for the default.</param>
-    /// <param name="port">Its TCP port.</param>
-    /// <param name="options">More arguments.</param>
     public VotingMember Start(string? name, int port, params IEnumerable<string> options)
     {
         string[] named = name is null ? [] : ["-n", name];
@@ -73,13 +71,15 @@ internal sealed class VotingNetwork : IAsyncDisposable
 /// <summary>A process of <c>aq vote</c>.</summary>
 internal sealed record VotingMember(string Name, CliProcess Process)
 {
-    /// <summary>Waits until this is the current master of the node.</summary>
+    /// <summary>Waits until the node reports the given master.</summary>
     public Task FollowsAsync(string master) => Eventually.HoldsAsync(
         $"{Name} sets {master} as new master", () => Master == master, Process.ToString);
 
     /// <summary>The last reported master. Null if there is none.</summary>
     public string? Master => Process.Output.Split('\n')
-        .Select(line => line.Split(" set ") is [_, var rest] && rest.Contains(" as new master", StringComparison.Ordinal) ? rest[..rest.IndexOf(" as new master", StringComparison.Ordinal)] : null)
+        .Select(line => line.Split(" set ") is [_, var rest] && rest.Contains(" as new master", StringComparison.Ordinal)
+            ? rest[..rest.IndexOf(" as new master", StringComparison.Ordinal)]
+            : null)
         .LastOrDefault(found => found is not null);
 
     public async Task KillAsync()

@@ -15,7 +15,7 @@ public sealed class KeyspaceTests
         .Select(text => text.Get.Replace("\0", "", StringComparison.Ordinal)).Where(text => !text.Any(char.IsSurrogate));
 
     [Fact]
-    public void A_key_of_the_default_namespace_is_the_key_that_etcds_clients_know() =>
+    public void Keys_in_the_default_namespace_are_stored_unchanged() =>
         Keyspace.Default.Stored("user/1").ShouldBe(ByteString.CopyFromUtf8("user/1"));
 
     [Fact]
@@ -27,7 +27,9 @@ public sealed class KeyspaceTests
 
     [Fact]
     public void A_stored_key_is_shown_as_it_was_given() => Check.QuickThrowOnFailure(Prop.ForAll(
-        Key.ToArbitrary(), Gen.Elements(Names).ToArbitrary(), (key, name) => Keyspace.Named(name).Shown(Keyspace.Named(name).Stored(key)).ToStringUtf8() == key));
+        Key.ToArbitrary(),
+        Gen.Elements(Names).ToArbitrary(),
+        (key, name) => Keyspace.Named(name).Shown(Keyspace.Named(name).Stored(key)).ToStringUtf8() == key));
 
     [Fact]
     public void A_range_contains_only_keys_of_its_namespace() => Check.QuickThrowOnFailure(Prop.ForAll(
@@ -37,7 +39,9 @@ public sealed class KeyspaceTests
             var range = Keyspace.Named(names.Item1).Range(keys.Item1, null, isPrefix, !isPrefix);
             var holds = IsWithin(Keyspace.Named(names.Item2).Stored(keys.Item2), range);
             var belongs = names.Item1 == names.Item2
-                && (isPrefix ? keys.Item2.StartsWith(keys.Item1, StringComparison.Ordinal) : Compare(Utf8(keys.Item2), Utf8(keys.Item1)) >= 0);
+                && (isPrefix
+                    ? keys.Item2.StartsWith(keys.Item1, StringComparison.Ordinal)
+                    : Compare(Utf8(keys.Item2), Utf8(keys.Item1)) >= 0);
             return keys.Item2.Length == 0 || holds == belongs;
         }));
 

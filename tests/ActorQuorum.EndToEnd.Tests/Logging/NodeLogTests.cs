@@ -42,7 +42,7 @@ public sealed class NodeLogTests : IDisposable
 
         var error = JsonDocument.Parse(lines[1]).RootElement;
         error.GetProperty("Exception").GetString()!.ShouldContain("gone");
-        error.GetProperty("Properties").GetProperty("Node").GetString().ShouldBe("n1", "each line names its node");
+        error.GetProperty("Properties").GetProperty("Node").GetString().ShouldBe("n1", "each line includes the node name");
     }
 
     [Fact]
@@ -60,7 +60,8 @@ public sealed class NodeLogTests : IDisposable
     [Fact]
     public void By_default_the_HTTP_server_logs_only_warnings()
     {
-        Write("", LogEverywhere, debug: true).Where(line => line.Contains("Microsoft", StringComparison.Ordinal)).Select(line => line.Split(' ')[^1])
+        Write("", LogEverywhere, debug: true).Where(line => line.Contains("Microsoft", StringComparison.Ordinal))
+            .Select(line => line.Split(' ')[^1])
             .ShouldBe(["Microsoft.AspNetCore.Server.Kestrel:Warning"]);
         Write("", LogEverywhere, debug: true).Count(line => line.EndsWith("ActorQuorum.Node:Debug", StringComparison.Ordinal)).ShouldBe(1);
     }
@@ -74,7 +75,9 @@ public sealed class NodeLogTests : IDisposable
             var line = new string('x', 1000);
             for (var i = 0; i < 500; i++) logger.LogInformation("{Line}", line);
             logger.LogInformation("the last line");
-            Eventually.HoldsAsync("the last line is written", () => LogFiles().Any(file => Read(file).Contains("the last line", StringComparison.Ordinal)))
+            Eventually.HoldsAsync(
+                    "the last line is written",
+                    () => LogFiles().Any(file => Read(file).Contains("the last line", StringComparison.Ordinal)))
                 .GetAwaiter().GetResult();
         });
         var files = LogFiles();
@@ -112,7 +115,8 @@ public sealed class NodeLogTests : IDisposable
     {
         try
         {
-            using var reader = new StreamReader(new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+            using var reader = new StreamReader(
+                new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
             return reader.ReadToEnd();
         }
         catch (FileNotFoundException)

@@ -15,14 +15,14 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
-    public async Task An_unreachable_endpoint()
+    public async Task Joining_through_an_unreachable_endpoint_fails()
     {
         var newcomer = Cluster.Newcomer();
         await RefusedAsync(newcomer, newcomer.ClientAddress, 3, $"n2 cannot join: no quorum: {newcomer.ClientAddress}");
     }
 
     [Fact]
-    public async Task A_node_that_was_not_added()
+    public async Task A_node_that_was_not_added_cannot_join()
     {
         var newcomer = Cluster.Newcomer();
         await RefusedAsync(
@@ -32,14 +32,14 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_cluster()
+    public async Task A_node_cannot_join_a_cluster_with_a_different_name()
     {
         var newcomer = Cluster.Newcomer("another");
         await RefusedAsync(newcomer, Founder.ClientAddress, 1, "does not have the configured name \"another\"");
     }
 
     [Fact]
-    public async Task A_founder()
+    public async Task A_founder_cannot_join_another_cluster()
     {
         await Founder.KillAsync();
         var stranger = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", Founder.ClientAddress);
@@ -59,7 +59,7 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     [Theory]
     [InlineData("nowhere")]
     [InlineData("http://127.0.0.1:1/path")]
-    public async Task An_invalid_address(string word)
+    public async Task An_invalid_join_address_is_rejected(string word)
     {
         var newcomer = Cluster.Newcomer();
         var refused = await CliProcess.RunAsync("run", "-c", newcomer.ConfigFile, "--join", word);

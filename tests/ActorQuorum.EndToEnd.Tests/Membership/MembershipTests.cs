@@ -100,7 +100,7 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         var other = Cluster.Nodes.First(node => node != leader);
         await DoneAsync(Index(other), "remove", leader.Name);
         await Eventually.HoldsAsync(
-            "it knows that it was removed",
+            "the node knows that it was removed",
             async () => await CliProcess.RunAsync(["put", "alone", "1", "--endpoints", leader.ClientAddress, "--timeout", "1s"])
                 is { ExitCode: 3 } refused && refused.Errors.Contains("this node is not part of a cluster", StringComparison.Ordinal),
             Cluster.Describe);
@@ -125,8 +125,9 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         gone.Start();
 
         await Eventually.HoldsAsync(
-            "it votes again",
-            async () => (await MembersAsync(Index(leader))).Count(member => member.GetProperty("voter").GetBoolean()) == 3, Cluster.Describe);
+            "the node is a voter again",
+            async () => (await MembersAsync(Index(leader))).Count(member => member.GetProperty("voter").GetBoolean()) == 3,
+            Cluster.Describe);
         await ServesAsync(gone);
         (await gone.GetAsync("meanwhile")).ShouldBe("1");
     }
@@ -141,16 +142,17 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
 
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
         await newcomer.Process!.PrintsAsync("n2 follows n1");
-        await Eventually.HoldsAsync("the learner has the new key", async () => await newcomer.GetAsync("founded", serializable: true) == "yes");
+        await Eventually.HoldsAsync(
+            "the learner has the new key", async () => await newcomer.GetAsync("founded", serializable: true) == "yes");
         (await VotersAsync()).ShouldBe(["n1"]);
 
-        await Eventually.HoldsAsync("it is promoted", async () => (await MemberAsync(0, "promote", "n2")).ExitCode == 0);
+        await Eventually.HoldsAsync("n2 is promoted", async () => (await MemberAsync(0, "promote", "n2")).ExitCode == 0);
         (await VotersAsync()).ShouldBe(["n1", "n2"]);
         await RefusedAsync(["promote", "n2"], "etcdserver: can only promote a learner member");
     }
 
     [Fact]
-    public async Task Invalid_changes_get_the_errors_of_etcd()
+    public async Task Invalid_changes_return_the_same_errors_as_etcd()
     {
         await FoundAsync(1);
         var newcomer = Cluster.Newcomer();
@@ -197,20 +199,27 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         Skip.If(Etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
         await FoundAsync(1);
         var newcomer = Cluster.Newcomer();
-        (await EtcdctlAsync("member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}", "--learner")).Output.ShouldMatch("^Member +[0-9a-f]+ added to cluster ");
-        var line = (await EtcdctlAsync("member", "list")).Output.Split('\n').Single(text => text.Contains("unstarted", StringComparison.Ordinal));
+        (await EtcdctlAsync("member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}", "--learner")).Output
+            .ShouldMatch("^Member +[0-9a-f]+ added to cluster ");
+        var line = (await EtcdctlAsync("member", "list")).Output.Split('\n')
+            .Single(text => text.Contains("unstarted", StringComparison.Ordinal));
         line.ShouldEndWith($", unstarted, , http://{newcomer.PeerAddress}, , true");
         var id = line.Split(',')[0];
-        (await EtcdctlEndsAsync(1, "member", "promote", id)).Errors.ShouldContain("can only promote a learner member which is in sync with leader");
-        (await EtcdctlEndsAsync(1, "member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}")).Errors.ShouldContain("etcdserver: Peer URLs already exists");
+        (await EtcdctlEndsAsync(1, "member", "promote", id)).Errors
+            .ShouldContain("can only promote a learner member which is in sync with leader");
+        (await EtcdctlEndsAsync(1, "member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}")).Errors
+            .ShouldContain("etcdserver: Peer URLs already exists");
 
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
         await Eventually.HoldsAsync(
-            "it has sent its name",
-            async () => (await EtcdctlAsync("member", "list")).Output.Contains($"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, true", StringComparison.Ordinal),
+            "n2 has published its name",
+            async () => (await EtcdctlAsync("member", "list")).Output.Contains(
+                $"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, true", StringComparison.Ordinal),
             Cluster.Describe);
-        await Eventually.HoldsAsync("it is promoted", async () => (await EtcdctlEndsAsync(null, "member", "promote", id)).ExitCode == 0, Cluster.Describe);
-        (await EtcdctlAsync("member", "list")).Output.ShouldContain($"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, false");
+        await Eventually.HoldsAsync(
+            "n2 is promoted", async () => (await EtcdctlEndsAsync(null, "member", "promote", id)).ExitCode == 0, Cluster.Describe);
+        (await EtcdctlAsync("member", "list")).Output
+            .ShouldContain($"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, false");
 
         (await EtcdctlEndsAsync(1, "member", "remove", "1234")).Errors.ShouldContain("etcdserver: member not found");
         (await EtcdctlAsync("member", "remove", id)).Output.ShouldMatch("^Member +[0-9a-f]+ removed from cluster ");
@@ -249,7 +258,7 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         ended.ExitCode.ShouldBe(0, $"{ended}\n{Cluster.Describe()}");
     }
 
-    /// <summary>Waits until a linearizable read succeeds. With two members, it needs both.</summary>
+    /// <summary>Waits until a linearizable read succeeds. With two members, that requires both to be up.</summary>
     private Task ServesAsync(RealNode node) => Eventually.HoldsAsync(
         $"{node.Name} serves",
         async () =>
@@ -278,14 +287,18 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         return listed.ExitCode == 0 ? [.. JsonDocument.Parse(listed.Output).RootElement.EnumerateArray()] : [];
     }
 
-    private async Task<string[]> NamesAsync(int asked = 0) => [.. (await MembersAsync(asked)).Select(member => member.GetProperty("name").GetString()!)];
+    private async Task<string[]> NamesAsync(int asked = 0) =>
+        [.. (await MembersAsync(asked)).Select(member => member.GetProperty("name").GetString()!)];
 
-    /// <summary>A node can learn of a change a little later than the one who made it.</summary>
+    /// <summary>Polls, because a node may apply a change slightly later than the node that handled the request.</summary>
     private Task NamesBecomeAsync(int asked, params string[] names) => Eventually.HoldsAsync(
         $"the members are {string.Join(", ", names)}", async () => (await NamesAsync(asked)).SequenceEqual(names), Cluster.Describe);
 
     private async Task<string[]> VotersAsync() =>
-        [.. (await MembersAsync(0)).Where(member => member.GetProperty("voter").GetBoolean()).Select(member => member.GetProperty("name").GetString()!)];
+    [
+        .. (await MembersAsync(0)).Where(member => member.GetProperty("voter").GetBoolean())
+            .Select(member => member.GetProperty("name").GetString()!),
+    ];
 
     private Task VotersBecomeAsync(params string[] names) => Eventually.HoldsAsync(
         $"the voters are {string.Join(", ", names)}", async () => (await VotersAsync()).SequenceEqual(names), Cluster.Describe);
@@ -294,7 +307,8 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<CliProcess> EtcdctlEndsAsync(int? exitCode, params string[] words)
     {
-        var ended = await CliProcess.RunAsync(CliProcess.StartProgram(Etcdctl!, [$"--endpoints={Cluster.Nodes[0].ClientAddress}", .. words]));
+        var ended = await CliProcess.RunAsync(
+            CliProcess.StartProgram(Etcdctl!, [$"--endpoints={Cluster.Nodes[0].ClientAddress}", .. words]));
         if (exitCode is { } expected) ended.ExitCode.ShouldBe(expected, ended.ToString());
         return ended;
     }

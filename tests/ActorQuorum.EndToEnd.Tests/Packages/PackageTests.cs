@@ -19,8 +19,10 @@ public sealed class PackageTests : IDisposable
     public async Task The_package_and_the_tool_can_be_installed()
     {
         var (feed, shop, tools) = (In("feed"), In("shop"), In("tools"));
-        await DotnetAsync("pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}", "-p:RunAnalyzers=false");
-        Directory.EnumerateFiles(feed, "*.nupkg").Count().ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
+        await DotnetAsync(
+            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}", "-p:RunAnalyzers=false");
+        Directory.EnumerateFiles(feed, "*.nupkg").Count()
+            .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
 
         await File.WriteAllTextAsync(In("nuget.config"), $"""
             <configuration>
@@ -46,7 +48,7 @@ public sealed class PackageTests : IDisposable
 
     private string In(string name) => Path.Combine(_folder.FullName, name);
 
-    /// <summary>Runs a command of the SDK, without servers that would keep its output open.</summary>
+    /// <summary>Runs a dotnet command with build servers disabled, because they would keep its output pipes open.</summary>
     private async Task<string> DotnetAsync(params IEnumerable<string> arguments)
     {
         await using var process = CliProcess.StartProgram(

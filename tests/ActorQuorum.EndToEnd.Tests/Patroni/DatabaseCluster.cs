@@ -12,13 +12,14 @@ internal sealed class DatabaseCluster : IAsyncDisposable
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
     private readonly string _endpoints;
 
-    /// <param name="endpoints">Client addresses of the etcd or the quorum that keeps the cluster's state.</param>
+    /// <param name="endpoints">Client addresses of the etcd or ActorQuorum cluster that stores Patroni's state.</param>
     public DatabaseCluster(string endpoints)
     {
         _endpoints = endpoints;
         var basePort = FreePorts.BasePort();
         Nodes = [.. Enumerable.Range(1, 3).Select(number => new DatabaseNode(
-            $"pg{number}", Path.Combine(_folder.Path, $"pg{number}"), FreePorts.Client(basePort, number), FreePorts.Peer(basePort, number)))];
+            $"pg{number}", Path.Combine(_folder.Path, $"pg{number}"),
+            FreePorts.Client(basePort, number), FreePorts.Peer(basePort, number)))];
     }
 
     public IReadOnlyList<DatabaseNode> Nodes { get; }
@@ -36,13 +37,14 @@ internal sealed class DatabaseCluster : IAsyncDisposable
     /// <param name="except">A node that was killed. Patroni lists it as the leader until its lease expires.</param>
     public Task<DatabaseNode> LeaderAsync(DatabaseNode? except = null) => Eventually.GivesAsync(
         "PostgreSQL has a leader",
-        async () => await MembersAsync() is { } members && members.SingleOrDefault(member => member.Leads && member.Name != except?.Name) is { } leader
+        async () => await MembersAsync() is { } members
+            && members.SingleOrDefault(member => member.Leads && member.Name != except?.Name) is { } leader
             ? Nodes.Single(node => node.Name == leader.Name)
             : null,
         ToString,
         Timeout);
 
-    /// <summary>Waits until one server leads, and the others replicate from it, one of them synchronously.</summary>
+    /// <summary>Waits until one server is the leader and the others replicate from it, one of them synchronously.</summary>
     public Task CompleteAsync() => Eventually.HoldsAsync("all PostgreSQL servers replicate", async () =>
         await MembersAsync() is { } members
             && members.Length == Nodes.Count

@@ -20,7 +20,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
 
     private string DataDirectory => Path.Combine(folder, "data");
 
-    /// <param name="endpoints">Client addresses of the etcd or the quorum that keeps the cluster's state.</param>
+    /// <param name="endpoints">Client addresses of the etcd or ActorQuorum cluster that stores Patroni's state.</param>
     public async Task ConfigureAsync(string endpoints)
     {
         await DatabasePrograms.CreateFolderAsync(folder);
@@ -62,7 +62,8 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
     {
         _patroni = DatabasePrograms.Start(Path.Combine(folder, "patroni.yml"));
 
-        // A backend that waits for a replica when PostgreSQL is killed reads this input next, and ends with it.
+        // If PostgreSQL is killed while a backend is waiting for a replica, that backend goes on to read standard input. It exits
+        // only when the input is closed.
         _patroni.CloseInput();
     }
 

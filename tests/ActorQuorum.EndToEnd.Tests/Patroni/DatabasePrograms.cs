@@ -2,10 +2,14 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Patroni;
 
-/// <summary>Patroni and PostgreSQL as Debian installs them. PostgreSQL refuses to run as root, so root runs both as the user <c>postgres</c>.</summary>
+/// <summary>
+/// Patroni and PostgreSQL as installed by Debian. PostgreSQL refuses to run as root, so tests that run as root start both as the user
+/// <c>postgres</c>.
+/// </summary>
 internal static class DatabasePrograms
 {
-    public const string Missing = "Patroni with PostgreSQL (Debian: patroni, postgresql) is not installed: there is no database to fail over.";
+    public const string Missing =
+        "Patroni with PostgreSQL (Debian: patroni, postgresql) is not installed: there is no database to fail over.";
 
     private const string Patroni = "/usr/bin/patroni";
     private const string Versions = "/usr/lib/postgresql";

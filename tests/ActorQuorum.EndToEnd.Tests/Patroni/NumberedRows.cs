@@ -17,7 +17,8 @@ internal sealed class NumberedRows : IAsyncDisposable
 
     public NumberedRows(DatabaseCluster cluster)
     {
-        // No timeout: it would cancel the wait for the synchronous replica, and then PostgreSQL acknowledges a row that only the leader has.
+        // No command timeout: it would cancel the wait for the synchronous replica, and PostgreSQL would then acknowledge a row that
+        // only the leader has.
         _hosts = new NpgsqlDataSourceBuilder(
             $"Host={string.Join(',', cluster.Nodes.Select(node => node.SqlAddress))};Username=postgres;Database=postgres;SSL Mode=Disable;"
             + "Timeout=5;Command Timeout=0;Host Recheck Seconds=1").BuildMultiHost();
@@ -68,7 +69,7 @@ internal sealed class NumberedRows : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException)
             {
-                _lastError = e.Message; // The row may exist or not.
+                _lastError = e.Message; // The row may or may not exist.
             }
         }
     }

@@ -45,7 +45,7 @@ public sealed class PatroniTests(ITestOutputHelper output)
         quorumLeader.Start();
         await databases.CompleteAsync();
 
-        // Kill both leaders at once. The next leader of the quorum then ends the lease of PostgreSQL's leader.
+        // Kill both leaders at once. The next leader of the quorum then expires the lease of PostgreSQL's leader.
         await Task.WhenAll(nextQuorumLeader.KillAsync(), second.KillAsync());
         Tell($"killed {nextQuorumLeader.Name} and {second.Name}, both leaders", rows);
         var third = await databases.LeaderAsync(except: second);

@@ -15,7 +15,9 @@ public sealed class RoleScriptTests
     public async Task A_leader_runs_its_scripts_at_the_start_and_end_of_its_leadership(string how)
     {
         using var scripts = new Scripts();
-        await using var cluster = new RealCluster(1, Settings(scripts.Write("up", Variables, "echo taken"), scripts.Write("down", Variables, "sleep 1; echo given up")));
+        await using var cluster = new RealCluster(
+            1,
+            Settings(scripts.Write("up", Variables, "echo taken"), scripts.Write("down", Variables, "sleep 1; echo given up")));
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
         await node.Process!.PrintsAsync("on-leader ended with exit code 0");
@@ -56,7 +58,9 @@ public sealed class RoleScriptTests
     {
         using var scripts = new Scripts();
         await using var cluster = new RealCluster(
-            1, Settings(scripts.Write("up", "of a leader"), scripts.Write("down", "of a follower")) + "\nactorquorum.storage { segment-size = 64KiB, reserve = 0B }");
+            1,
+            Settings(scripts.Write("up", "of a leader"), scripts.Write("down", "of a follower"))
+            + "\nactorquorum.storage { segment-size = 64KiB, reserve = 0B }");
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
         await scripts.NotesAsync("up of a leader");
@@ -96,7 +100,8 @@ public sealed class RoleScriptTests
         var run = await CliProcess.RunAsync("run", "-c", cluster.Nodes[0].ConfigFile);
 
         run.ExitCode.ShouldBe(2, run.ToString());
-        run.Errors.ShouldContain($"{cluster.Nodes[0].ConfigFile}: roles.on-leader: the script {Path.GetFullPath("no/such/script")} does not exist");
+        run.Errors.ShouldContain(
+            $"{cluster.Nodes[0].ConfigFile}: roles.on-leader: the script {Path.GetFullPath("no/such/script")} does not exist");
         run.Errors.ShouldNotContain("\n");
         Directory.Exists(cluster.Nodes[0].DataDirectory).ShouldBeFalse("nothing was started");
     }

@@ -3,7 +3,7 @@ using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Samples;
 
-/// <summary>Runs each sample as its comment says.</summary>
+/// <summary>Runs each sample as described in its header comment.</summary>
 public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly ScratchFolder _folder = new();
@@ -28,7 +28,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         var lines = sample.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         lines.Length.ShouldBe(4, sample.ToString());
         lines[..3].ShouldBe(["n1 reads hello", "n2 reads hello", "n3 reads hello"]);
-        lines[3].ShouldMatch("^n[123] has stopped, n[123] leads, the greeting is hello$");
+        lines[3].ShouldMatch("^n[123] has stopped, n[123] is the leader, the greeting is hello$");
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         }
 
         counters[1].Type("five");
-        await counters[1].PrintsAsync("ProcessorFailed: actorquorum: the processor 'add' refused: 'five' is no number");
+        await counters[1].PrintsAsync("ProcessorFailed: actorquorum: the processor 'add' refused: 'five' is not a number");
         counters[2].Type("-15");
         await counters[2].PrintsAsync("the sum is 0");
         foreach (var counter in counters) counter.CloseInput();
@@ -56,14 +56,17 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     public async Task A_worker_that_runs_on_the_leader_only()
     {
         var file = ClusterFile(3, RealCluster.SteadyLeader);
-        CliProcess[] workers = [.. Enumerable.Range(1, 3).Select(i => Start("LeaderOnlyWorker", $"--cluster={file}", $"--actorquorum:node:name=n{i}", $"--actorquorum:node:data-dir={InFolder($"n{i}")}"))];
-        await Eventually.HoldsAsync("one works", () => workers.Any(HasWorked), () => string.Join('\n', workers.AsEnumerable()));
+        CliProcess[] workers = [.. Enumerable.Range(1, 3).Select(i => Start(
+            "LeaderOnlyWorker", $"--cluster={file}", $"--actorquorum:node:name=n{i}",
+            $"--actorquorum:node:data-dir={InFolder($"n{i}")}"))];
+        await Eventually.HoldsAsync("a worker is active", () => workers.Any(HasWorked), () => string.Join('\n', workers.AsEnumerable()));
         var first = workers.Single(HasWorked);
 
         first.Kill();
 
         CliProcess[] others = [.. workers.Where(worker => worker != first)];
-        await Eventually.HoldsAsync("another works", () => others.Count(HasWorked) == 1, () => string.Join('\n', others.AsEnumerable()));
+        await Eventually.HoldsAsync(
+            "another worker takes over", () => others.Count(HasWorked) == 1, () => string.Join('\n', others.AsEnumerable()));
     }
 
     [Fact]
@@ -96,19 +99,21 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         var file = ClusterFile(3);
         var ports = FreePorts.BasePort();
 
-        // The directory of the tests lacks the packages that ASP.NET Core contains.
+        // Run the sample from its own output directory. The test directory omits assemblies that ship with ASP.NET Core.
         var output = new DirectoryInfo(AppContext.BaseDirectory);
         var program = Path.Combine(Repository.Root, "samples", "AkkaCluster", "bin", output.Parent!.Name, output.Name, "AkkaCluster");
         CliProcess[] nodes = [.. Enumerable.Range(1, 3).Select(i => Start(
-            program, $"--cluster={file}", $"--actorquorum:node:name=n{i}", $"--actorquorum:node:data-dir={InFolder($"n{i}")}", $"--akka-ports={ports}"))];
+            program, $"--cluster={file}", $"--actorquorum:node:name=n{i}", $"--actorquorum:node:data-dir={InFolder($"n{i}")}",
+            $"--akka-ports={ports}"))];
         foreach (var node in nodes) await node.PrintsAsync("sees 3 members");
         await Eventually.HoldsAsync("billing runs", () => nodes.Any(IsBilling), () => string.Join('\n', nodes.AsEnumerable()));
         var first = nodes.Single(IsBilling);
         CliProcess[] others = [.. nodes.Where(node => node != first)];
 
-        // For the others, a paused process looks like one without a network.
+        // To the other nodes, a paused process looks like a network partition.
         Signals.Send(first.Id, Signals.Stop);
-        await Eventually.HoldsAsync("billing runs on another node", () => others.Count(IsBilling) == 1, () => string.Join('\n', nodes.AsEnumerable()));
+        await Eventually.HoldsAsync(
+            "billing runs on another node", () => others.Count(IsBilling) == 1, () => string.Join('\n', nodes.AsEnumerable()));
         foreach (var node in others) await node.PrintsAsync("sees 2 members");
     }
 
@@ -144,6 +149,8 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         var members = Enumerable.Range(1, count).Select(i =>
             $"n{i} {{ peer = \"{FreePorts.Peer(basePort, i)}\", client = \"{FreePorts.Client(basePort, i)}\" }}");
         var self = count == 1 ? "actorquorum.node.name = n1\n" : "";
-        return _folder.Write("cluster.conf", $"{self}actorquorum.cluster {{ id = samples, members {{\n{string.Join('\n', members)}\n}} }}\n{settings}");
+        return _folder.Write(
+            "cluster.conf",
+            $"{self}actorquorum.cluster {{ id = samples, members {{\n{string.Join('\n', members)}\n}} }}\n{settings}");
     }
 }

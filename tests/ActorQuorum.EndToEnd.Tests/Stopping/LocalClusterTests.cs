@@ -15,7 +15,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // The nodes of a killed cluster end a moment later, and a test that failed may have left some.
+        // The nodes of a killed cluster take a moment to exit, and a failed test may have left nodes running.
         if (OperatingSystem.IsLinux())
         {
             foreach (var left in RunningProcesses.Naming(_folder.Path)) Signals.Send(left, Signals.Kill);
@@ -28,7 +28,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     [SkippableFact]
     public async Task A_killed_cluster_leaves_no_nodes_running()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs /proc of Linux.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs Linux's /proc.");
         await using var cluster = await StartAsync();
         await Eventually.HoldsAsync("all have started", () => RunningProcesses.Naming(_folder.Path).Length == 4);
 
@@ -43,7 +43,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     [InlineData(Signals.Terminate)]
     public async Task A_signal_stops_all_nodes(int signal)
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs /proc of Linux.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs Linux's /proc.");
         await using var cluster = await StartAsync();
 
         Signals.Send(cluster.Id, signal);
@@ -53,7 +53,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_key_q_stops_all_nodes()
+    public async Task Typing_q_stops_all_nodes()
     {
         await using var cluster = await StartAsync();
 
@@ -61,7 +61,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
         (await cluster.ExitAsync()).ShouldBe(0);
 
-        // On a busy machine, a process may end before everything in it has stopped.
+        // On a busy machine, a node may hit its stop timeout instead of stopping cleanly.
         foreach (var name in (string[])["n1", "n2", "n3"])
             cluster.Output.ShouldMatch($"{name} (stopped|did not stop within )");
     }
@@ -74,13 +74,16 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
         (await RequestAsync("kill", "n2")).ExitCode.ShouldBe(0);
 
-        await cluster.PrintsAsync("n2 has ended (killed)");
+        await cluster.PrintsAsync("n2 has exited (killed)");
         (await RequestAsync("kill", "n2")).Errors.ShouldBe("aq: n2 is not running.");
         (await RequestAsync("kill", "n9")).Errors.ShouldBe("aq: the cluster has no node 'n9'. Its nodes are n1, n2, n3.");
         var words = RestartCommand().Match(cluster.Output).Groups[1].Value.Split(' ');
         (await CliProcess.RunAsync(CliProcess.StartProgram(words[0], words[1..]))).ExitCode.ShouldBe(0);
         await Eventually.HoldsAsync(
-            "n2 is back", () => cluster.Output[cluster.Output.IndexOf("n2 has ended", StringComparison.Ordinal)..].Contains("n2 follows", StringComparison.Ordinal), cluster.ToString);
+            "n2 is back",
+            () => cluster.Output[cluster.Output.IndexOf("n2 has exited", StringComparison.Ordinal)..]
+                .Contains("n2 follows", StringComparison.Ordinal),
+            cluster.ToString);
         (await RequestAsync("start", "n2")).Errors.ShouldBe("aq: n2 is still running.");
     }
 
@@ -90,11 +93,11 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     {
         var refused = await RequestAsync("kill", "n1");
         refused.ExitCode.ShouldBe(1);
-        refused.Errors.ShouldStartWith("aq: no `aq cluster` of this user runs with ");
+        refused.Errors.ShouldStartWith("aq: no `aq cluster` of this user is running in ");
     }
 
     [Fact]
-    public async Task A_busy_port_is_named_and_no_node_is_left_running()
+    public async Task A_port_in_use_is_reported_and_no_node_is_left_running()
     {
         await using var first = await StartAsync();
         using var other = new ScratchFolder();
@@ -110,7 +113,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_data_directory_with_another_number_of_nodes_is_refused()
+    public async Task A_data_directory_with_a_different_number_of_nodes_is_refused()
     {
         await using (var cluster = await StartAsync())
             cluster.Type("q");
@@ -121,7 +124,8 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         other.Errors.ShouldContain("already contains a cluster with 3 nodes");
     }
 
-    private Task<CliProcess> RequestAsync(string verb, string node) => CliProcess.RunAsync("cluster", verb, node, "--data-dir", _folder.Path);
+    private Task<CliProcess> RequestAsync(string verb, string node) =>
+        CliProcess.RunAsync("cluster", verb, node, "--data-dir", _folder.Path);
 
     private async Task<CliProcess> StartAsync()
     {
@@ -130,6 +134,6 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         return cluster;
     }
 
-    [GeneratedRegex("n2 has ended .*Start it again with: (.*)")]
+    [GeneratedRegex("n2 has exited .*Start it again with: (.*)")]
     private static partial Regex RestartCommand();
 }

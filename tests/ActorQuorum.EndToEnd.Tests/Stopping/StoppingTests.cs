@@ -6,14 +6,14 @@ namespace ActorQuorum.EndToEnd.Tests.Stopping;
 [Trait("Row", "QC-7")]
 public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
-    // A node needs at most two seconds. The rest is for busy machines.
+    // A node should stop within two seconds. The extra time allows for busy machines.
     private static readonly TimeSpan Promise = TimeSpan.FromSeconds(6);
     private const int Attempts = 3;
 
     private readonly RealCluster _cluster = three.Cluster;
 
     [Fact]
-    public async Task The_key_q_transfers_the_leadership_and_ends_the_process()
+    public async Task Typing_q_hands_over_leadership_and_exits()
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -25,9 +25,9 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             (await process.ExitAsync(Promise)).ShouldBe(0);
             var next = await _cluster.LeaderAsync();
             leader.Start();
-            await Eventually.HoldsAsync("it is a member as before", async () => await leader.StatusAsync() is { Leader: not 0 });
+            await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
 
-            // A leader waits a second for its successor, which can be too short while the machine stalls.
+            // Retry, because the leader waits only one second for its successor, which can be too short if the machine stalls.
             if (attempt < Attempts && process.Output.Contains("others will elect a leader", StringComparison.Ordinal)) continue;
             await next.Process!.PrintsAsync($"{leader.Name} hands over");
             return;
@@ -37,7 +37,7 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [SkippableTheory]
     [InlineData(Signals.Interrupt)]
     [InlineData(Signals.Terminate)]
-    public async Task A_signal_ends_the_process_at_once(int signal)
+    public async Task A_signal_stops_the_process_immediately(int signal)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows has no such signals.");
         var leader = await _cluster.LeaderAsync();
@@ -47,7 +47,7 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (await leader.Process.ExitAsync(Promise)).ShouldBe(0);
         await _cluster.LeaderAsync();
         leader.Start();
-        await Eventually.HoldsAsync("it is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
+        await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
     }
 
     [Fact]

@@ -26,14 +26,23 @@ public sealed class TxnScriptTests
             Compare =
             {
                 new Compare { Key = Utf8("a"), Target = Compare.Types.CompareTarget.Value, Value = Utf8("x y") },
-                new Compare { Key = Utf8("b"), Target = Compare.Types.CompareTarget.Mod, Result = Compare.Types.CompareResult.Greater, ModRevision = 3 },
+                new Compare
+                {
+                    Key = Utf8("b"),
+                    Target = Compare.Types.CompareTarget.Mod,
+                    Result = Compare.Types.CompareResult.Greater,
+                    ModRevision = 3,
+                },
             },
             Success =
             {
                 new RequestOp { RequestPut = new PutRequest { Key = Utf8("c d"), Value = Utf8("say \"hi\"\n") } },
                 new RequestOp { RequestRange = new RangeRequest { Key = Utf8("a"), RangeEnd = Utf8("b"), Limit = 2 } },
             },
-            Failure = { new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Utf8("a"), RangeEnd = Utf8("z"), PrevKv = true } } },
+            Failure =
+            {
+                new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Utf8("a"), RangeEnd = Utf8("z"), PrevKv = true } },
+            },
         });
     }
 
@@ -76,20 +85,20 @@ public sealed class TxnScriptTests
 
     [Theory]
     [InlineData("line 1", "TARGET", "foo")]
-    [InlineData("line 1", "no sign", "value(\"a\") ~ \"b\"")]
+    [InlineData("line 1", "not a comparison operator", "value(\"a\") ~ \"b\"")]
     [InlineData("line 1", "cannot be compared", "size(\"a\") = \"b\"")]
-    [InlineData("line 1", "is no number", "mod(\"a\") = \"b\"")]
+    [InlineData("line 1", "is not a number", "mod(\"a\") = \"b\"")]
     [InlineData("line 1", "TARGET", "mod(\"a\") =")]
     [InlineData("line 1", "TARGET", "mod(\"a\" = \"1\"")]
     [InlineData("line 1", "TARGET", "mod(\"a\") = \"1\" and more")]
     [InlineData("line 1", "KEY is empty", "mod(\"\") = \"1\"")]
-    [InlineData("line 2", "is no request", "\nincrement a")]
+    [InlineData("line 2", "is not a request", "\nincrement a")]
     [InlineData("line 3", "not closed", "\nput a b\nput a \"b")]
-    [InlineData("line 2", "no escape", "\nput a \"\\q\"")]
+    [InlineData("line 2", "not a valid escape", "\nput a \"\\q\"")]
     [InlineData("line 2", "hexadecimal", "\nput a \"\\xff\"")]
     [InlineData("line 2", "needs a VALUE", "\nput a")]
     [InlineData("line 2", "--frob", "\nget a --frob")]
-    public void An_error_names_the_line_and_the_problem(string where, string why, string script)
+    public void An_error_reports_the_line_and_the_problem(string where, string why, string script)
     {
         var refused = Should.Throw<CommandFailedException>(() => Read(script));
 
@@ -99,7 +108,7 @@ public sealed class TxnScriptTests
     }
 
     [Fact]
-    public void An_interactive_user_can_repeat_an_invalid_line()
+    public void An_interactive_user_can_retype_an_invalid_line()
     {
         using var said = new StringWriter { NewLine = "\n" };
         using var typed = new StringReader("vlue(\"a\") = \"b\"\nvalue(\"a\") = \"b\"\n\nput a c\n\n\n");
@@ -109,7 +118,7 @@ public sealed class TxnScriptTests
         txn.Compare.Count.ShouldBe(1);
         txn.Success.Count.ShouldBe(1);
         said.ToString().ShouldBe(
-            "compares:\naq: 'vlue' cannot be compared: there are value, version, create, mod and lease. Type the line again.\n\n"
+            "compares:\naq: 'vlue' cannot be compared: use value, version, create, mod or lease. Type the line again.\n\n"
             + "success requests (get, put, del):\n\nfailure requests (get, put, del):\n\n");
     }
 

@@ -17,8 +17,15 @@ public sealed class ConfiguredVoteTests
               node { name = A, data-dir = "{{folder.Path}}/a" }
               cluster.id = quorum
               election { protocol = constant, constant { discovery-window = 700ms, lost = {{VotingNetwork.Lost}}, stop-acting = 2500ms } }
-              discovery { listen = "127.0.0.1:{{network.Port(1)}}", address = "{{VotingNetwork.Broadcast}}", port = {{network.BroadcastPort}} }
-              roles { on-leader = "{{scripts.Write("up", "$ACTORQUORUM_NODE $ACTORQUORUM_EPOCH")}}", on-follower = "{{scripts.Write("down", "$ACTORQUORUM_NODE", "sleep 1")}}" }
+              discovery {
+                listen = "127.0.0.1:{{network.Port(1)}}"
+                address = "{{VotingNetwork.Broadcast}}"
+                port = {{network.BroadcastPort}}
+              }
+              roles {
+                on-leader = "{{scripts.Write("up", "$ACTORQUORUM_NODE $ACTORQUORUM_EPOCH")}}"
+                on-follower = "{{scripts.Write("down", "$ACTORQUORUM_NODE", "sleep 1")}}"
+              }
             }
             """);
         await using var process = CliProcess.Start("run", "-c", config);
@@ -45,7 +52,11 @@ public sealed class ConfiguredVoteTests
         var certificates = Path.Combine(folder.Path, "certs");
         (await CliProcess.RunAsync("certs", "A=127.0.0.1", "B=127.0.0.1", "--dir", certificates)).ExitCode.ShouldBe(0);
         string[] TlsOf(string name) =>
-            ["--cacert", Path.Combine(certificates, "ca.crt"), "--cert", Path.Combine(certificates, $"{name}.crt"), "--key", Path.Combine(certificates, $"{name}.key")];
+        [
+            "--cacert", Path.Combine(certificates, "ca.crt"),
+            "--cert", Path.Combine(certificates, $"{name}.crt"),
+            "--key", Path.Combine(certificates, $"{name}.key"),
+        ];
         await using var network = new VotingNetwork();
         var a = network.Start("A", network.Port(1), TlsOf("A"));
         await a.FollowsAsync("A");

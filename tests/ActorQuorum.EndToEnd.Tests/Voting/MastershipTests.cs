@@ -21,7 +21,7 @@ public sealed class MastershipTests
         await a.Process.PrintsAsync("A added B");
         await a.Process.PrintsAsync("2 nodes connected now");
         b.Process.Output.ShouldNotContain("B set B", customMessage: "a node has no master before an election");
-        a.Process.HasExited.ShouldBeFalse("the end of its input does not stop it");
+        a.Process.HasExited.ShouldBeFalse("closing standard input does not stop a node");
     }
 
     [Fact]
@@ -65,12 +65,14 @@ public sealed class MastershipTests
     [SkippableFact]
     [Trait("Row", "QC-4")]
     [Trait("Row", "QC-5")]
-    public async Task The_others_end_with_4_when_two_of_four_nodes_are_killed()
+    public async Task The_survivors_exit_with_code_4_when_two_of_four_nodes_are_killed()
     {
         using var scripts = new Scripts();
         await using var network = new VotingNetwork();
         var four = await network.StartInOrderAsync(
-            ["A", "B", "C", "D"], "-m", scripts.Write("master", "$ACTORQUORUM_NODE"), "-s", scripts.Write("slave", "$ACTORQUORUM_NODE", "sleep 1; echo given up"));
+            ["A", "B", "C", "D"],
+            "-m", scripts.Write("master", "$ACTORQUORUM_NODE"),
+            "-s", scripts.Write("slave", "$ACTORQUORUM_NODE", "sleep 1; echo given up"));
         foreach (var node in four) await node.FollowsAsync("A");
         foreach (var node in four) await node.Process.PrintsAsync("4 nodes connected now");
 
@@ -88,7 +90,7 @@ public sealed class MastershipTests
         }
 
         four[3].Process.Output.ShouldNotContain("set D as new master");
-        four[0].Process.Output.ShouldContain("on-follower: given up", customMessage: "the script of a slave runs before the node ends");
+        four[0].Process.Output.ShouldContain("on-follower: given up", customMessage: "the slave script runs before the node exits");
     }
 
     [Fact]
@@ -108,7 +110,9 @@ public sealed class MastershipTests
         await c.Process.PrintsAsync("C waits for a majority");
         VotingMember[] back = [network.Start("A", network.Port(7), wait), network.Start("B", network.Port(8), wait), c];
         await Eventually.HoldsAsync(
-            "all three have one master", () => back.All(node => node.Master is { } master && master == c.Master), () => string.Join('\n', back.Select(node => node.Process)));
+            "all three agree on the master",
+            () => back.All(node => node.Master is { } master && master == c.Master),
+            () => string.Join('\n', back.Select(node => node.Process)));
         foreach (var node in back) node.Process.HasExited.ShouldBeFalse();
     }
 
@@ -116,7 +120,7 @@ public sealed class MastershipTests
     [Trait("Row", "QC-2")]
     [InlineData("--use-port-instead-of-life-time")]
     [InlineData("--use_port_instead_of_life_time")]
-    public async Task The_lowest_port_can_decide(string option)
+    public async Task The_node_with_the_lowest_port_wins_when_electing_by_port(string option)
     {
         await using var network = new VotingNetwork();
         var elder = network.Start("elder", network.Port(2), option);
@@ -141,7 +145,8 @@ public sealed class MastershipTests
         one.Process.Output.ShouldNotContain("connected now");
     }
 
-    internal static async Task<(VotingMember A, VotingMember B, VotingMember C)> ThreeAsync(VotingNetwork network, params IEnumerable<string> options)
+    internal static async Task<(VotingMember A, VotingMember B, VotingMember C)> ThreeAsync(
+        VotingNetwork network, params IEnumerable<string> options)
     {
         var three = await network.StartInOrderAsync(["A", "B", "C"], options);
         foreach (var node in three) await node.Process.PrintsAsync("3 nodes connected now");

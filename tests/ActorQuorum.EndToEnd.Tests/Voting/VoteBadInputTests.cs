@@ -8,7 +8,7 @@ public sealed class VoteBadInputTests
 {
     [Fact]
     [Trait("Row", "QC-10")]
-    public async Task A_busy_port_is_skipped_and_the_default_name_has_the_next_one()
+    public async Task A_port_in_use_is_skipped_and_the_default_name_contains_the_next_port()
     {
         await using var network = new VotingNetwork();
         var first = network.Start(null, network.Port(1));
@@ -17,19 +17,21 @@ public sealed class VoteBadInputTests
         var second = network.Start(null, network.Port(1));
 
         await second.Process.PrintsAsync($"listens at 127.0.0.1:{network.Port(2)}");
-        second.Process.Output.ShouldContain($"{network.Port(1)}", customMessage: "it names the busy port");
+        second.Process.Output.ShouldContain($"{network.Port(1)}", customMessage: "the log reports the port that is in use");
         await second.Process.PrintsAsync("as new master");
         var (one, other) = (OwnName(first), OwnName(second));
         one.ShouldContain($"{network.Port(1)}");
         other.ShouldContain($"{network.Port(2)}");
-        one.Replace($"{network.Port(1)}", "", StringComparison.Ordinal).ShouldBe(other.Replace($"{network.Port(2)}", "", StringComparison.Ordinal));
+        one.Replace($"{network.Port(1)}", "", StringComparison.Ordinal)
+            .ShouldBe(other.Replace($"{network.Port(2)}", "", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_node_without_TLS_warns_once()
     {
         await using var network = new VotingNetwork();
-        await using var node = CliProcess.Start("vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}");
+        await using var node = CliProcess.Start(
+            "vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}");
         await node.PrintsAsync("as new master");
         node.Output.Split('\n').Count(line => line.Contains("WRN", StringComparison.Ordinal)).ShouldBe(1, node.Output);
         node.Output.ShouldContain("Peers do not use TLS: everybody who can reach 0.0.0.0:");
@@ -37,7 +39,7 @@ public sealed class VoteBadInputTests
 
     [Fact]
     [Trait("Row", "QC-10")]
-    public async Task The_second_node_with_a_name_ends_with_its_own_exit_code()
+    public async Task A_node_with_a_duplicate_name_exits_with_code_5()
     {
         await using var network = new VotingNetwork();
         var first = network.Start("twin", network.Port(1));
@@ -79,7 +81,7 @@ public sealed class VoteBadInputTests
     }
 
     [Theory]
-    [InlineData("vote 0.0.0.0 70000", "PORT '70000' is not a port: give a number from 1 to 65535.")]
+    [InlineData("vote 0.0.0.0 70000", "PORT '70000' is not a port: pass a number from 1 to 65535.")]
     [InlineData("vote 0.0.0.0 8080 255.255.255.255 0", "BROADCAST-PORT '0' is not a port")]
     [InlineData("vote 0.0.0.0 eighty", "PORT 'eighty' is not a port")]
     [InlineData("vote --on-minority stay", "stay")]
@@ -88,7 +90,7 @@ public sealed class VoteBadInputTests
     [InlineData("vote --advertise ::", "no node can connect to the advertised address")]
     [InlineData("vote 127.0.0.1 8080 300.1.1.1", "\"300.1.1.1\" is not an IPv4 address")]
     [InlineData("vote --masterscript x", "'--masterscript'")]
-    public async Task An_invalid_argument_is_named(string line, string because)
+    public async Task An_invalid_argument_is_reported(string line, string because)
     {
         var vote = await CliProcess.RunAsync(line.Split(' '));
 
@@ -113,7 +115,7 @@ public sealed class VoteBadInputTests
     }
 
     [Fact]
-    public async Task Long_names_in_any_script_are_shown_completely()
+    public async Task Long_non_Latin_names_are_shown_in_full()
     {
         await using var network = new VotingNetwork();
         var name = "узел-" + new string('節', 294) + "!";
@@ -127,11 +129,12 @@ public sealed class VoteBadInputTests
 
     [SkippableFact]
     [Trait("Row", "QC-6")]
-    public async Task The_key_q_works_without_enter_on_a_terminal()
+    public async Task Pressing_q_works_without_enter_on_a_terminal()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "The program script of util-linux provides the terminal.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs `script` from util-linux to provide a terminal.");
         await using var network = new VotingNetwork();
-        var line = $"dotnet '{Path.Combine(AppContext.BaseDirectory, "aq.dll")}' vote 127.0.0.1 {network.Port(1)} {VotingNetwork.Broadcast} {network.BroadcastPort} -n A";
+        var line = $"dotnet '{Path.Combine(AppContext.BaseDirectory, "aq.dll")}' "
+            + $"vote 127.0.0.1 {network.Port(1)} {VotingNetwork.Broadcast} {network.BroadcastPort} -n A";
         await using var terminal = CliProcess.StartProgram("script", "-q", "-e", "-c", line, "/dev/null");
         await terminal.PrintsAsync("listens at");
 

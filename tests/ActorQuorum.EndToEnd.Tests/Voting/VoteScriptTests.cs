@@ -11,13 +11,16 @@ public sealed class VoteScriptTests
     {
         using var scripts = new Scripts();
         await using var network = new VotingNetwork();
-        var master = scripts.Write("master", "$ACTORQUORUM_CLUSTER $ACTORQUORUM_NODE $ACTORQUORUM_ROLE $ACTORQUORUM_LEADER", "echo epoch $ACTORQUORUM_EPOCH of $ACTORQUORUM_FORMATION");
+        var master = scripts.Write(
+            "master",
+            "$ACTORQUORUM_CLUSTER $ACTORQUORUM_NODE $ACTORQUORUM_ROLE $ACTORQUORUM_LEADER",
+            "echo epoch $ACTORQUORUM_EPOCH of $ACTORQUORUM_FORMATION");
         var slave = scripts.Write("slave", "$ACTORQUORUM_NODE $ACTORQUORUM_ROLE");
         var (a, b, c) = await MastershipTests.ThreeAsync(network, "--cluster", "shop", "-m", master, "-s", slave);
         foreach (var line in (string[])["master shop A leader A", "slave B follower", "slave C follower"]) await scripts.NotesAsync(line);
         await a.Process.PrintsAsync("on-leader: epoch ");
 
-        // Ctrl-C stops the node at once, without a goodbye. Its script for slaves still runs.
+        // Ctrl-C stops the node immediately, without a goodbye. Its slave script still runs.
         Signals.Send(a.Process.Id, Signals.Interrupt);
 
         (await a.Process.ExitAsync()).ShouldBe(0, a.Process.ToString());
@@ -26,7 +29,7 @@ public sealed class VoteScriptTests
         await scripts.NotesAsync("master shop B leader B");
         await b.Process.PrintsAsync("on-leader: epoch ");
         b.Process.Output.ShouldContain("lost connection from A");
-        scripts.Noted().Count(line => line == "slave C follower").ShouldBe(1, "C only has another master, so its script does not run");
+        scripts.Noted().Count(line => line == "slave C follower").ShouldBe(1, "C remains a slave, so its script runs only once");
         scripts.Noted().Distinct().Order(StringComparer.Ordinal).ToArray().ShouldBe(
         [
             "master shop A leader A", "master shop B leader B", "slave A follower", "slave B follower", "slave C follower",

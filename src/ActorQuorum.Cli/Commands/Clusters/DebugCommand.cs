@@ -9,7 +9,6 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>debug</c>: shows the internal state of one node, or of all.</summary>
 internal static class DebugCommand
 {
     public static Command Build()
@@ -35,7 +34,7 @@ internal static class DebugCommand
         command.SetAction(async (parsed, _) =>
         {
             if (parsed.GetValue(node) is null == !parsed.GetValue(all))
-                throw new CommandFailedException(ExitCode.Usage, "give a NODE (its name, id or client address), or --all, not both.");
+                throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, id or client address) or --all, not both.");
             using var etcd = client.Connect(parsed);
             var targets = await TargetsAsync(etcd, parsed.GetValue(node));
             var dumps = await Task.WhenAll(targets.Select(target => AskAsync(etcd, target)));
@@ -79,7 +78,10 @@ internal static class DebugCommand
         }
     }
 
-    /// <summary>Looks for a member among the given endpoints. One of them can be its address for administrative calls, which no list contains.</summary>
+    /// <summary>
+    /// Looks for the member among the configured endpoints. One of them may be its admin address, which the member list does not
+    /// include.
+    /// </summary>
     private static async Task<NodeDump?> AskEndpointsAsync(EtcdClient etcd, Target target)
     {
         foreach (var endpoint in etcd.Endpoints)
@@ -91,7 +93,7 @@ internal static class DebugCommand
             }
             catch (CallFailedException)
             {
-                // The reason of the member's own address is shown.
+                // The caller reports the error from the member's client address instead.
             }
         }
 
@@ -102,7 +104,8 @@ internal static class DebugCommand
     {
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]
-            ? throw new CommandFailedException(ExitCode.Failed, $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
+            ? throw new CommandFailedException(
+                ExitCode.Failed, $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
             : ExitCode.NoQuorum;
     }
 

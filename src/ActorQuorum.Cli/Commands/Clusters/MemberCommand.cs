@@ -43,7 +43,8 @@ internal static class MemberCommand
                 };
                 var answer = await etcd.MemberAddAsync(request);
                 var names = members.Select(member => member.Name).ToHashSet();
-                return new(answer.Members, [.. answer.Members.Where(member => names.Contains(member.Name))], "added to", answer.Header.ClusterId);
+                return new(
+                    answer.Members, [.. answer.Members.Where(member => names.Contains(member.Name))], "added to", answer.Header.ClusterId);
             });
     }
 
@@ -53,7 +54,7 @@ internal static class MemberCommand
         return Changing(
             new(
                 "remove",
-                "Removes members together. Stop their processes afterwards.",
+                "Removes one or more members in a single change. Stop their processes afterwards.",
                 "aq member remove n4",
                 "aq member remove n4 n5",
                 "aq member remove 8e9e05c52164694d")
@@ -89,25 +90,31 @@ internal static class MemberCommand
         var peer = MemberSyntax.Address("--peer", "The new address for other members.");
         var client = MemberSyntax.Address("--client", "The new address for clients.");
         var command = new DocumentedCommand(
-            "update", "Changes the addresses of a member. Restart it there afterwards.", "aq member update n4 --peer 10.0.0.4:7104", "aq member update n4 --client 10.0.0.4:2394")
+            "update",
+            "Changes the addresses of a member. Restart it with the new addresses afterwards.",
+            "aq member update n4 --peer 10.0.0.4:7104",
+            "aq member update n4 --client 10.0.0.4:2394")
         {
             moved, peer, client,
         };
         command.Validators.Add(result =>
         {
-            if (result.GetResult(peer) is null && result.GetResult(client) is null) result.AddError("Give --peer, --client or both.");
+            if (result.GetResult(peer) is null && result.GetResult(client) is null) result.AddError("Pass --peer, --client or both.");
         });
         return Changing(command, async (parsed, etcd) =>
         {
             var members = await FindAsync(etcd, [parsed.GetRequiredValue(moved)]);
-            var request = new MemberUpdateRequest { ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.UrlOf(url) : "" };
+            var request = new MemberUpdateRequest
+            {
+                ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.UrlOf(url) : "",
+            };
             if (parsed.GetValue(peer) is { } address) request.PeerURLs.Add(MemberSyntax.UrlOf(address));
             var answer = await etcd.MemberUpdateAsync(request);
             return new(answer.Members, members, "updated in", answer.Header.ClusterId);
         });
     }
 
-    /// <summary>Finds the members to change. A node can learn late of the last change, so its own list is not enough.</summary>
+    /// <summary>Finds the members to change. The read is linearizable because a node's local member list may be stale.</summary>
     private static async Task<IReadOnlyList<Member>> FindAsync(Client.EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
@@ -119,17 +126,20 @@ internal static class MemberCommand
         {
             using var etcd = client.Connect(parsed);
             var changed = await change(parsed, etcd);
-            if (client.Format(parsed) != OutputFormat.Simple) MemberOutput.Print(changed.Members, client.Format(parsed));
-            else foreach (var member in changed.Named) Console.WriteLine($"Member {Show.Id(member.ID)} {changed.How} cluster {Show.Id(changed.ClusterId)}");
+            if (client.Format(parsed) != OutputFormat.Simple)
+            {
+                MemberOutput.Print(changed.Members, client.Format(parsed));
+            }
+            else
+            {
+                foreach (var member in changed.Named)
+                    Console.WriteLine($"Member {Show.Id(member.ID)} {changed.How} cluster {Show.Id(changed.ClusterId)}");
+            }
+
             return ExitCode.Ok;
         });
         return command;
     }
 
-    /// <summary>The result of a membership change.</summary>
-    /// <param name="Members">All current members.</param>
-    /// <param name="Named">The members on the command line.</param>
-    /// <param name="How">The change, in etcdctl's words.</param>
-    /// <param name="ClusterId">The id of the cluster.</param>
     private sealed record Changed(IEnumerable<Member> Members, IEnumerable<Member> Named, string How, ulong ClusterId);
 }

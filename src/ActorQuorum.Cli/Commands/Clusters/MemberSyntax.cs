@@ -11,7 +11,7 @@ internal static class MemberSyntax
 {
     private const string Scheme = "http://";
 
-    /// <summary>Creates the argument for new members, as NAME=PEER or NAME=PEER,CLIENT. Several are added together.</summary>
+    /// <summary>Creates the argument for one or more new members, each written as NAME=PEER or NAME=PEER,CLIENT.</summary>
     public static Argument<AddedMember[]> Added() => new("member")
     {
         Description = "The member's name, its address for other members, and its address for clients.",
@@ -20,7 +20,6 @@ internal static class MemberSyntax
         CustomParser = result => [.. result.Tokens.Select(token => Parse(token.Value, result)).OfType<AddedMember>()],
     };
 
-    /// <summary>Creates the argument for existing members. They are named by name or id.</summary>
     public static Argument<string[]> ExistingMembers() => new("member")
     {
         Description = "The name of the member, or its id as in `aq members`.",
@@ -53,18 +52,23 @@ internal static class MemberSyntax
         ?? members.FirstOrDefault(member => Output.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
         ?? throw new CommandFailedException(
             ExitCode.Failed,
-            $"there is no member '{word}'; the members are {string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Output.Show.Id(member.ID)))}."))];
+            $"there is no member '{word}'; the members are "
+            + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Output.Show.Id(member.ID)))}."))];
 
     private static AddedMember? Parse(string word, ArgumentResult result)
     {
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var addresses = equals < 0 ? [] : word[(equals + 1)..].Split(',');
-        if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null || addresses.Any(address => UrlOf(address) is null))
+        if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
+            || addresses.Any(address => UrlOf(address) is null))
         {
             result.AddError($"'{word}' is not NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
             return null;
         }
 
-        return new AddedMember { Name = word[..equals], PeerURL = UrlOf(addresses[0]), ClientURL = addresses.Length > 1 ? UrlOf(addresses[1]) : "" };
+        return new AddedMember
+        {
+            Name = word[..equals], PeerURL = UrlOf(addresses[0]), ClientURL = addresses.Length > 1 ? UrlOf(addresses[1]) : "",
+        };
     }
 }

@@ -4,7 +4,6 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>members</c> and <c>member list</c>: lists the members of a cluster.</summary>
 internal static class MembersCommand
 {
     public static Command Build() => Build("members", "aq members");

@@ -10,14 +10,14 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>snapshot</c>: backups as with <c>etcdctl</c> and <c>etcdutl</c>.</summary>
+/// <summary><c>snapshot</c>: backup and restore, modelled on <c>etcdctl</c> and <c>etcdutl</c>.</summary>
 internal static class SnapshotCommand
 {
     public static Command Build()
     {
         var command = new DocumentedCommand(
             "snapshot",
-            "Saves the data of a running node to a file, shows the content of a file, and creates a data directory from one.",
+            "Saves a snapshot of a running node, inspects a snapshot, or restores a data directory from a snapshot.",
             "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
             "aq snapshot status backup.snap",
             "aq snapshot restore backup.snap -c config/n1.conf")
@@ -32,7 +32,12 @@ internal static class SnapshotCommand
         var file = new Argument<string>("FILE") { Description = "The new file. It must not exist yet." };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
-            "save", "Saves the data of a running node to a file, and checks the file.", "aq snapshot save backup.snap --endpoints 127.0.0.1:2392") { file };
+            "save",
+            "Saves the data of a running node to a file, and verifies the file.",
+            "aq snapshot save backup.snap --endpoints 127.0.0.1:2392")
+        {
+            file,
+        };
         client.AddTo(command);
         command.SetAction(async (parsed, stop) =>
         {
@@ -59,7 +64,7 @@ internal static class SnapshotCommand
         var file = new Argument<string>("FILE") { Description = "The snapshot." };
         var output = new OutputOption(OutputFormat.Simple);
         var command = new DocumentedCommand(
-            "status", "Checks all bytes of a snapshot, and shows its content.", "aq snapshot status backup.snap -o json")
+            "status", "Verifies a snapshot and shows a summary of its contents.", "aq snapshot status backup.snap -o json")
         {
             file, output.Option,
         };
@@ -75,11 +80,15 @@ internal static class SnapshotCommand
     private static DocumentedCommand BuildRestore()
     {
         var file = new Argument<string>("FILE") { Description = "The snapshot." };
-        var directory = new Option<string?>("--data-dir") { Description = "The new data directory [default: node.data-dir in the configuration].", HelpName = "DIR" };
+        var directory = new Option<string?>("--data-dir")
+        {
+            Description = "The new data directory [default: node.data-dir in the configuration].", HelpName = "DIR",
+        };
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "restore",
-            "Creates a data directory from a snapshot. The node becomes a cluster of one, with a new cluster id and a higher term. You can then add members.",
+            "Creates a data directory from a snapshot. The node becomes a single-node cluster, with a new cluster id and a higher term. "
+            + "You can then add members.",
             "aq snapshot restore backup.snap -c config/n1.conf",
             "aq snapshot restore backup.snap -c config/n1.conf --data-dir data/n1-restored")
         {
@@ -98,12 +107,14 @@ internal static class SnapshotCommand
     private static int Restore(string file, NodeOptions options)
     {
         var (head, identity) = OfflineNodeStore.Restore(
-            new LocalFileSystem(), LocalFile.OpenToRead(file), file, options, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
+            new LocalFileSystem(), LocalFile.OpenToRead(file), file, options,
+            OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"""
-            {options.DataDirectory} is a new data directory of {options.Name}, with what the snapshot of cluster {head.ClusterId:x16} holds up to entry {head.Index}.
-            It is a cluster of one, of id {identity.ClusterId:x16}: nodes of the old cluster and this one do not hear each other. Start it, then add members to it.
+            Restored {options.Name} to {options.DataDirectory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.
+            It is now a single-node cluster with id {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
+            Start it, then add members to it.
             """));
         return ExitCode.Ok;
     }

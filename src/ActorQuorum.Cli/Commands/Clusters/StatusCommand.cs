@@ -9,7 +9,6 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>status</c>: shows the state of each endpoint.</summary>
 internal static class StatusCommand
 {
     public static Command Build()
@@ -62,14 +61,19 @@ internal static class StatusCommand
 
     private static void Print(Row[] rows, OutputFormat format)
     {
-        if (format == OutputFormat.Json) PrintJson(rows);
-        else if (format == OutputFormat.Table) PrintTable(rows);
-        else foreach (var row in rows) Console.WriteLine(row.Status is { } status ? Line(row, status) : $"{row.Address}, , {row.Reason}, , , , , ,");
+        if (format == OutputFormat.Json)
+            PrintJson(rows);
+        else if (format == OutputFormat.Table)
+            PrintTable(rows);
+        else
+            foreach (var row in rows)
+                Console.WriteLine(row.Status is { } status ? Line(row, status) : $"{row.Address}, , {row.Reason}, , , , , ,");
     }
 
     private static string Line(Row row, StatusResponse status) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{row.Address}, {row.Name}, {Role(status)}, {status.RaftTerm}, {status.RaftIndex}, {status.RaftAppliedIndex}, {status.DbSize}, {Version(status)}, {status.DataDirectory}");
+        $"{row.Address}, {row.Name}, {Role(status)}, {status.RaftTerm}, {status.RaftIndex}, {status.RaftAppliedIndex}, "
+        + $"{status.DbSize}, {Version(status)}, {status.DataDirectory}");
 
     private static void PrintTable(Row[] rows)
     {
@@ -84,7 +88,7 @@ internal static class StatusCommand
 
         Tables.Print(table);
 
-        // A table of its own, because both together are too wide for most terminals.
+        // These columns get a second table, because a single table would be too wide for most terminals.
         var places = Tables.Create("name", "version", "data directory");
         places.Columns[^1].NoWrap = false;
         foreach (var row in rows)
@@ -127,7 +131,8 @@ internal static class StatusCommand
     }));
 
     /// <summary>The version of ActorQuorum, or of another server with etcd's API.</summary>
-    private static string Version(StatusResponse status) => status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
+    private static string Version(StatusResponse status) =>
+        status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
 
     private static string Role(StatusResponse status) => status switch
     {
@@ -144,7 +149,7 @@ internal static class StatusCommand
         _ => role,
     };
 
-    /// <summary>Returns an error if no node has a leader, so that a script can repeat the command until there is one.</summary>
+    /// <summary>Returns an error code if no node knows a leader, so that a script can poll until one is elected.</summary>
     private static int ExitOf(Row[] rows) => rows.Any(row => row.Status is { Leader: not 0 }) ? ExitCode.Ok : ExitCode.NoQuorum;
 
     private sealed record Row(string Address, string Name, StatusResponse? Status, string? Reason);

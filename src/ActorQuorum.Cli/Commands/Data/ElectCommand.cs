@@ -8,17 +8,20 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
-/// <summary><c>elect</c>: takes part in an election among clients, or shows the leader.</summary>
 internal static class ElectCommand
 {
     public static Command Build()
     {
         var name = new Argument<string>("NAME") { Description = "The election." };
-        var value = new Argument<string?>("VALUE") { Description = "The value that others see while this process leads.", Arity = ArgumentArity.ZeroOrOne };
+        var value = new Argument<string?>("VALUE")
+        {
+            Description = "The value that other clients see while this process is the leader.", Arity = ArgumentArity.ZeroOrOne,
+        };
         var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "elect",
-            "Takes part in an election among clients. Prints its key and VALUE when it leads, and leads until Ctrl-C. Without VALUE, it prints each leader.",
+            "Takes part in an election among clients. Prints its key and VALUE when elected, and remains the leader until Ctrl-C. "
+            + "Without VALUE, it prints each new leader.",
             "aq elect scheduler host7:9000",
             "aq elect scheduler")
         {
@@ -39,9 +42,13 @@ internal static class ElectCommand
             }
 
             await using var led = await session.StartAsync(parsed, client, $"the election {election}");
-            var request = new CampaignRequest { Name = keys.Stored(election), Value = ByteString.CopyFromUtf8(proposal), Lease = led.Lease.Id };
+            var request = new CampaignRequest
+            {
+                Name = keys.Stored(election), Value = ByteString.CopyFromUtf8(proposal), Lease = led.Lease.Id,
+            };
             var key = await led.WinAsync(
-                keys, election, (node, options) => node.Election.CampaignAsync(request, options), won => won.Leader.Key, Timeout.InfiniteTimeSpan);
+                keys, election, (node, options) => node.Election.CampaignAsync(request, options), won => won.Leader.Key,
+                Timeout.InfiniteTimeSpan);
             if (key is null) return ExitCode.Failed;
             output.Print(key, isCount: false, isValueOnly: false);
             await led.HoldAsync();
@@ -56,7 +63,7 @@ internal static class ElectCommand
         var request = new LeaderRequest { Name = name };
         return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), seen =>
         {
-            // Another node begins with the leader that was printed already.
+            // After a failover, the new stream starts by repeating the current leader.
             if (seen.Kv.Equals(last)) return;
             last = seen.Kv;
             output.Print(new RangeResponse { Header = seen.Header, Kvs = { seen.Kv }, Count = 1 }, isCount: false, isValueOnly: false);

@@ -66,7 +66,7 @@ internal static class KeyCommands
     {
         var command = new DocumentedCommand(
             "del",
-            "Deletes keys, and prints their number.",
+            "Deletes keys and prints how many were deleted.",
             "aq del greeting",
             "aq del user/ --prefix --prev-kv",
             "aq del \"\" --prefix --namespace shop");
@@ -91,7 +91,7 @@ internal static class KeyCommands
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "compact",
-            "Deletes the history before a revision. The current values stay.",
+            "Deletes the history before a revision. Current values are kept.",
             "aq compact 1000",
             "aq compact 1000 --physical")
         {

@@ -13,7 +13,7 @@ internal static class LeaseCommand
 
     public static Command Build() => new DocumentedCommand(
         "lease",
-        "Manages leases. A lease deletes its keys when nobody renews it in time.",
+        "Manages leases. If a lease is not renewed in time, it expires and its keys are deleted.",
         "aq lease grant 60s",
         "aq put host/a 10.0.0.1 --lease 32695410dcc0ca06",
         "aq lease keep-alive 32695410dcc0ca06",
@@ -28,7 +28,12 @@ internal static class LeaseCommand
         var time = LeaseSyntax.TimeToLive();
         var id = LeaseSyntax.Option("--id", "The id of the new lease, in hexadecimal. By default, the node chooses one.");
         return Calling(
-            new("grant", "Grants a lease, and prints its id.", "aq lease grant 60s", "aq lease grant 10m --id a1", "aq lease grant 60s -o json") { time, id },
+            new(
+                "grant",
+                "Grants a lease, and prints its id.",
+                "aq lease grant 60s",
+                "aq lease grant 10m --id a1",
+                "aq lease grant 60s -o json") { time, id },
             async (parsed, etcd) =>
             {
                 var request = new LeaseGrantRequest { TTL = parsed.GetRequiredValue(time), ID = parsed.GetValue(id) ?? 0 };
@@ -41,7 +46,7 @@ internal static class LeaseCommand
     {
         var id = LeaseSyntax.Id();
         return Calling(
-            new("revoke", "Ends a lease at once, and deletes its keys.", "aq lease revoke 32695410dcc0ca06") { id },
+            new("revoke", "Revokes a lease and deletes its keys.", "aq lease revoke 32695410dcc0ca06") { id },
             async (parsed, etcd) =>
             {
                 var lease = parsed.GetRequiredValue(id);
@@ -53,10 +58,13 @@ internal static class LeaseCommand
     private static DocumentedCommand BuildKeepAlive()
     {
         var id = LeaseSyntax.Id();
-        var once = new Option<bool>("--once") { Description = "Renew the lease once, and end." };
+        var once = new Option<bool>("--once") { Description = "Renew the lease once and exit." };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
-            "keep-alive", "Renews a lease until you stop the command, or until the lease ends.", "aq lease keep-alive 32695410dcc0ca06", "aq lease keep-alive 32695410dcc0ca06 --once")
+            "keep-alive",
+            "Renews a lease until you stop the command, or until the lease expires.",
+            "aq lease keep-alive 32695410dcc0ca06",
+            "aq lease keep-alive 32695410dcc0ca06 --once")
         {
             id, once,
         };
@@ -69,10 +77,13 @@ internal static class LeaseCommand
                 // Each renewal has the whole timeout to find a node that answers.
                 using var etcd = client.Connect(parsed);
                 var renewed = await etcd.LeaseKeepAliveAsync(lease);
-                if (renewed.TTL <= 0) throw new CommandFailedException(ExitCode.Failed, $"lease {LeaseSyntax.Show(lease)} expired or revoked.");
-                new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.Show(lease)} keepalived with TTL({renewed.TTL})" }.Print(client.Format(parsed));
+                if (renewed.TTL <= 0)
+                    throw new CommandFailedException(ExitCode.Failed, $"lease {LeaseSyntax.Show(lease)} expired or revoked.");
+                new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.Show(lease)} keepalived with TTL({renewed.TTL})" }
+                    .Print(client.Format(parsed));
                 if (parsed.GetValue(once)) return ExitCode.Ok;
-                await Task.Delay(TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), cancellationToken);
+                await Task.Delay(
+                    TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), cancellationToken);
             }
         });
         return command;
@@ -97,17 +108,23 @@ internal static class LeaseCommand
         var id = LeaseSyntax.Id();
         var keys = new Option<bool>("--keys") { Description = "Also print its keys." };
         var command = new DocumentedCommand(
-            "show", "Shows the remaining time of a lease.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys") { id, keys };
+            "show", "Shows the remaining time of a lease.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys")
+        {
+            id, keys,
+        };
         command.Aliases.Add("timetolive");
         return Calling(command, async (parsed, etcd) =>
         {
             var lease = await etcd.LeaseTimeToLiveAsync(new() { ID = parsed.GetRequiredValue(id), Keys = parsed.GetValue(keys) });
             var name = LeaseSyntax.Show(lease.ID);
             if (lease.TTL < 0) return new(lease.ID) { Plain = $"lease {name} already expired" };
-            var attached = parsed.GetValue(keys) ? $", attached keys([{string.Join(' ', lease.Keys.Select(key => PairTable.Text(key)))}])" : "";
+            var attached = parsed.GetValue(keys)
+                ? $", attached keys([{string.Join(' ', lease.Keys.Select(key => PairTable.Text(key)))}])"
+                : "";
             return new(lease.ID, lease.GrantedTTL, lease.TTL)
             {
-                Keys = parsed.GetValue(keys) ? lease.Keys : null, Plain = $"lease {name} granted with TTL({lease.GrantedTTL}s), remaining({lease.TTL}s){attached}",
+                Keys = parsed.GetValue(keys) ? lease.Keys : null,
+                Plain = $"lease {name} granted with TTL({lease.GrantedTTL}s), remaining({lease.TTL}s){attached}",
             };
         });
     }

@@ -10,18 +10,21 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
-/// <summary><c>lock</c>: runs a command while it holds a lock.</summary>
 internal static class LockCommand
 {
     public static Command Build()
     {
         var name = new Argument<string>("NAME") { Description = "The lock." };
-        var words = new Argument<string[]>("COMMAND") { Description = "The command to run under the lock, after --.", Arity = ArgumentArity.ZeroOrMore };
+        var words = new Argument<string[]>("COMMAND")
+        {
+            Description = "The command to run under the lock, after --.", Arity = ArgumentArity.ZeroOrMore,
+        };
         var wait = new DurationOption("--wait", "How long to wait for the lock", Timeout.InfiniteTimeSpan);
         var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "lock",
-            "Acquires a lock, and runs a command while it holds the lock. Without a command, it prints the lock's key and its holder, and holds the lock until Ctrl-C.",
+            "Acquires a lock and runs a command while holding it. "
+            + "Without a command, it prints the lock's key and its holder, and holds the lock until Ctrl-C.",
             "aq lock backup -- ./backup.sh --full",
             "aq lock backup --wait 1s -- ./backup.sh",
             "aq lock backup")
@@ -36,8 +39,11 @@ internal static class LockCommand
             var (keys, lockName) = (space.Of(parsed), parsed.GetRequiredValue(name));
             await using var held = await session.StartAsync(parsed, client, $"the lock {lockName}");
 
-            // Elections and locks have the same keys, but only this call can say who has the lock.
-            var request = new CampaignRequest { Name = keys.Stored(lockName), Lease = held.Lease.Id, Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder) };
+            // Locks and elections use the same key layout. Campaign is used because, unlike Lock, it can store the holder's name.
+            var request = new CampaignRequest
+            {
+                Name = keys.Stored(lockName), Lease = held.Lease.Id, Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
+            };
             var key = await held.WinAsync(
                 keys, lockName, (node, options) => node.Election.CampaignAsync(request, options), won => won.Leader.Key, wait.Of(parsed));
             if (key is null) return ExitCode.Failed;

@@ -7,17 +7,22 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
-/// <summary><c>txn</c>: carries out several requests together, if their conditions are true.</summary>
 internal static class TxnCommand
 {
     public static Command Build()
     {
-        var file = new Argument<string?>("FILE") { Description = "A file with the transaction [default: standard input].", Arity = ArgumentArity.ZeroOrOne };
-        var interactive = new Option<bool>("--interactive", "-i") { Description = "Prompt for each part, even if standard input is not a terminal." };
+        var file = new Argument<string?>("FILE")
+        {
+            Description = "A file with the transaction [default: standard input].", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var interactive = new Option<bool>("--interactive", "-i")
+        {
+            Description = "Prompt for each part, even if standard input is not a terminal.",
+        };
         var (space, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "txn",
-            "Carries out several requests together: one list if all comparisons are true, otherwise another.",
+            "Executes requests atomically: one list if all comparisons are true, otherwise another.",
             "aq txn            # prompts for each part",
             "aq txn transfer.txt",
             "printf 'version(\"lock\") = \"0\"\\n\\nput lock me\\n\\nget lock\\n' | aq txn")
@@ -26,8 +31,8 @@ internal static class TxnCommand
             [
                 "The language is the same as etcdctl's. It has three parts, separated by blank lines. Missing parts at the end are empty:",
                 "  compares    TARGET(\"KEY\") SIGN \"OPERAND\"    TARGET: value, version, create, mod, lease; SIGN: = != < >",
-                "  requests    put, get, del as on the command line, carried out if all comparisons are true",
-                "  requests    the same, carried out otherwise",
+                "  requests    put, get, del as on the command line, executed if all comparisons are true",
+                "  requests    the same, executed otherwise",
                 "Put words with spaces in \"...\", which allows \\n \\t \\r \\\" \\\\ \\xNN \\uNNNN, or in '...', which allows no escapes.",
             ],
         };
@@ -40,7 +45,7 @@ internal static class TxnCommand
             var keys = space.Of(parsed);
             var txn = Read(parsed.GetValue(file), parsed.GetValue(interactive), keys);
 
-            // Connect only now, so that the time for typing does not count for the timeout.
+            // Connect after reading, so that time spent typing does not count against the timeout.
             using var etcd = client.Connect(parsed);
             return new KeyOutput(client.Format(parsed), keys).Print(await etcd.TxnAsync(txn, Writes(txn)));
         });

@@ -7,16 +7,19 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
-/// <summary><c>watch</c>: prints changes as they happen.</summary>
 internal static class WatchCommand
 {
     public static Command Build()
     {
-        var revision = new Option<long>("--rev") { Description = "The first revision to print [default: the next one].", HelpName = "REVISION" };
+        var revision = new Option<long>("--rev")
+        {
+            Description = "The first revision to print [default: the next one].", HelpName = "REVISION",
+        };
         var previous = new Option<bool>("--prev-kv") { Description = "Print the previous value, too." };
         var command = new DocumentedCommand(
             "watch",
-            "Prints each change of a key or range, until Ctrl-C. When a node stops, another one continues, and no change is lost or printed twice.",
+            "Prints each change to a key or range, until Ctrl-C. "
+            + "If a node stops, the watch resumes on another node, and no change is lost or printed twice.",
             "aq watch greeting",
             "aq watch user/ --prefix --prev-kv",
             "aq watch \"\" --prefix --rev 1 -o json",
@@ -31,7 +34,10 @@ internal static class WatchCommand
         {
             var keys = space.Of(parsed);
             var (first, end) = span.Read(parsed, keys);
-            var request = new WatchCreateRequest { Key = first, RangeEnd = end, StartRevision = parsed.GetValue(revision), PrevKv = parsed.GetValue(previous) };
+            var request = new WatchCreateRequest
+            {
+                Key = first, RangeEnd = end, StartRevision = parsed.GetValue(revision), PrevKv = parsed.GetValue(previous),
+            };
             if (request.StartRevision < 0) throw new CommandFailedException(ExitCode.Usage, "--rev is negative: the first revision is 1.");
             using var session = new WatchSession(() => client.Connect(parsed), client.Timeout(parsed));
             return await session.RunAsync(request, new WatchOutput(client.Format(parsed), keys).Print, cancellationToken);

@@ -4,7 +4,6 @@ using ActorQuorum.Cli.Commands.Options;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>cluster</c>: runs several nodes on this machine.</summary>
 internal static class ClusterCommand
 {
     public static Command Build()
@@ -15,12 +14,14 @@ internal static class ClusterCommand
         };
         var directory = new Option<string?>("--data-dir")
         {
-            Description = $"The directory for the nodes' configuration and data [default: {ClusterFiles.UsualDirectory}].", HelpName = "DIR",
+            Description = $"The directory for the nodes' configuration and data [default: {ClusterFiles.UsualDirectory}].",
+            HelpName = "DIR",
             Recursive = true,
         };
         var basePort = new Option<int?>("--base-port")
         {
-            Description = $"Node i uses port P + i for clients, and P + 4710 + i for other members [default: {PortPlan.DefaultBasePort}].", HelpName = "P",
+            Description = $"Node i uses port P + i for clients, and P + 4710 + i for other members [default: {PortPlan.DefaultBasePort}].",
+            HelpName = "P",
         };
         var tls = new Option<bool>("--tls") { Description = "Create certificates, and use TLS for clients and between the nodes." };
         var debug = new Option<bool>("--debug", "-d") { Description = "Log debug messages too." };
@@ -38,11 +39,15 @@ internal static class ClusterCommand
         command.SetAction((parsed, _) =>
         {
             var files = ClusterFiles.In(parsed.GetValue(directory) ?? ClusterFiles.UsualDirectory);
-            var members = files.WriteOrRead(InRange(parsed, nodes, PortPlan.MaximumNodes), InRange(parsed, basePort, PortPlan.MaximumBasePort), parsed.GetValue(tls));
+            var members = files.WriteOrRead(
+                InRange(parsed, nodes, PortPlan.MaximumNodes),
+                InRange(parsed, basePort, PortPlan.MaximumBasePort),
+                parsed.GetValue(tls));
             return new ProcessCluster(members, files, parsed.GetValue(debug)).RunAsync();
         });
-        command.Add(BuildRequest("kill", "Kills a node at once, as kill -9 does. Use it in another terminal, and watch the election.", directory));
-        command.Add(BuildRequest("start", "Starts a node that has ended.", directory));
+        command.Add(BuildRequest(
+            "kill", "Kills a node immediately, like kill -9. Run it in another terminal and watch the election.", directory));
+        command.Add(BuildRequest("start", "Restarts a node that has exited.", directory));
         return command;
     }
 
@@ -52,7 +57,8 @@ internal static class ClusterCommand
         var command = new DocumentedCommand(verb, description, $"aq cluster {verb} n3") { node };
         command.SetAction(async (parsed, _) =>
         {
-            await ClusterControl.SendAsync(parsed.GetValue(directory) ?? ClusterFiles.UsualDirectory, $"{verb} {parsed.GetRequiredValue(node)}");
+            await ClusterControl.SendAsync(
+                parsed.GetValue(directory) ?? ClusterFiles.UsualDirectory, $"{verb} {parsed.GetRequiredValue(node)}");
             return ExitCode.Ok;
         });
         return command;

@@ -6,7 +6,6 @@ using ActorQuorum.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>reset</c>: deletes all data of a node.</summary>
 internal static class ResetCommand
 {
     public static Command Build()
@@ -14,14 +13,16 @@ internal static class ResetCommand
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "reset",
-            "Deletes the log, term, vote and data of a node that is stopped or runs alone. The node keeps its name. It follows its cluster, and votes when the cluster has accepted it again.",
+            "Deletes the log, term, vote and data of a node that is stopped or running solo. The node keeps its name. "
+            + "It rejoins its cluster as a follower, and can vote once the cluster has readmitted it.",
             "aq reset -c config/n1.conf",
             "aq reset -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
         command.SetAction((parsed, _) =>
         {
             var options = node.Options(parsed);
-            return OfflineNode.WorkAsync(() => Reset(node, parsed, options), inUse => ResetAsync(node, parsed, options, new(options, inUse)));
+            return OfflineNode.WorkAsync(
+                () => Reset(node, parsed, options), inUse => ResetAsync(node, parsed, options, new(options, inUse)));
         });
         return command;
     }
@@ -33,8 +34,8 @@ internal static class ResetCommand
         stopped.Reset(OfflineNode.NewIncarnation);
         Console.WriteLine(
             $"""
-            {options.Name} is empty. When it starts it follows its cluster, and votes once that has taken it in; it founds none.
-            If its cluster is another one by now (recover, restore), add it there and start it with --join.
+            {options.Name} is empty. When it starts, it rejoins its cluster instead of forming a new one, and can vote once readmitted.
+            If the cluster has since been replaced (recover, restore), add the node to the new cluster and start it with --join.
             """);
         return ExitCode.Ok;
     }
@@ -47,8 +48,8 @@ internal static class ResetCommand
         await running.ResetAsync();
         Console.WriteLine(
             $"""
-            {options.Name} is empty, and runs on. It follows its cluster, and votes once that has taken it in; it founds none.
-            If its cluster is another one by now (recover, restore), stop it, add it there and start it with --join.
+            {options.Name} is empty and still running. It rejoins its cluster instead of forming a new one, and can vote once readmitted.
+            If the cluster has since been replaced (recover, restore), stop the node, add it to the new cluster and start it with --join.
             """);
         return ExitCode.Ok;
     }

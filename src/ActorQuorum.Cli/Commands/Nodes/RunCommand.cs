@@ -13,7 +13,7 @@ namespace ActorQuorum.Cli.Commands.Nodes;
 /// <summary><c>run</c>: runs one node in this process.</summary>
 internal static class RunCommand
 {
-    /// <summary>A hidden option. The process was started by <c>cluster</c>, and ends with it.</summary>
+    /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
     public const string FollowInput = "--follow-stdin";
 
     public static Command Build()
@@ -22,12 +22,20 @@ internal static class RunCommand
         {
             Description = "The node's configuration, a HOCON file.", HelpName = "FILE", Required = true,
         };
-        var name = new Option<string?>("--name", "-n") { Description = "The name of this node [default: node.name in the file].", HelpName = "NAME" };
-        var runtime = new Option<string?>("--runtime", "-r") { Description = "How the node's actors are scheduled [default: runtime in the file]." };
+        var name = new Option<string?>("--name", "-n")
+        {
+            Description = "The name of this node [default: node.name in the file].", HelpName = "NAME",
+        };
+        var runtime = new Option<string?>("--runtime", "-r")
+        {
+            Description = "How the node's actors are scheduled [default: runtime in the file].",
+        };
         runtime.AcceptOnlyFromAmong([.. SettingsReader.Runtimes.Keys]);
         var join = new Option<string?>("--join")
         {
-            Description = "Joins the cluster of the node at this address. Add the new node with `member add` first. Later starts do not need this option.", HelpName = "HOST:PORT",
+            Description = "Joins the cluster of the node at this address. Add the new node with `member add` first. "
+                + "Later starts do not need this option.",
+            HelpName = "HOST:PORT",
             CustomParser = result =>
             {
                 var word = result.Tokens[0].Value;
@@ -39,7 +47,7 @@ internal static class RunCommand
         var follow = new Option<bool>(FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
-            "Runs one node. q + Enter hands over the leadership and stops it. Ctrl-C or SIGTERM stops it at once.",
+            "Runs one node. q + Enter hands over leadership and stops it. Ctrl-C or SIGTERM stops it immediately.",
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
             "aq run -c n4.conf --join 127.0.0.1:2391")
@@ -47,7 +55,8 @@ internal static class RunCommand
             config, name, runtime, join, debug, follow,
         };
         command.SetAction((parsed, _) => RunAsync(
-            parsed.GetRequiredValue(config), parsed.GetValue(name), parsed.GetValue(runtime), parsed.GetValue(join), parsed.GetValue(debug), parsed.GetValue(follow)));
+            parsed.GetRequiredValue(config), parsed.GetValue(name), parsed.GetValue(runtime),
+            parsed.GetValue(join), parsed.GetValue(debug), parsed.GetValue(follow)));
         return command;
     }
 
@@ -59,7 +68,8 @@ internal static class RunCommand
         if (runtime is { } chosen)
             options = options with { Runtime = SettingsReader.Runtimes[chosen] };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
-            throw new CommandFailedException(ExitCode.Usage, "--join needs election.protocol = raft. Other nodes find each other.");
+            throw new CommandFailedException(
+                ExitCode.Usage, "--join needs election.protocol = raft. In the constant election, nodes discover each other.");
         if (options.Election.Protocol == ElectionProtocol.Constant)
             return await VotingProcess.RunAsync(VotingNodeOptions.From(options), options.Logging, debug, follow);
         if (join is not null)

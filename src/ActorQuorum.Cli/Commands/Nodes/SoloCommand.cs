@@ -7,7 +7,7 @@ using ActorQuorum.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>solo</c> and <c>recover</c>: turn a node into a cluster of one.</summary>
+/// <summary><c>solo</c> and <c>recover</c>: turn a node into a single-node cluster.</summary>
 internal static class SoloCommand
 {
     public static Command Build()
@@ -15,7 +15,8 @@ internal static class SoloCommand
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "solo",
-            "Turns a stopped or running node into a cluster of one, without the consent of the others. It keeps its data, and gets a new cluster id and a higher term. The old cluster continues without it.",
+            "Turns a stopped or running node into a single-node cluster, without the consent of the other members. "
+            + "It keeps its data, and gets a new cluster id and a higher term. The old cluster continues without it.",
             "aq solo -c config/n1.conf",
             "aq solo -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -23,7 +24,8 @@ internal static class SoloCommand
         {
             var options = node.Options(parsed);
             string Warning(long lastIndex) =>
-                $"{options.Name} leaves its cluster for good. It continues alone with its entries up to {lastIndex}, and the others continue without it.";
+                $"{options.Name} will leave its cluster permanently. "
+                + $"It continues alone with its entries up to {lastIndex}, and the others continue without it.";
             return OfflineNode.WorkAsync(
                 () => MakeSolo(node, parsed, options, held => Warning(held.LastIndex)),
                 inUse => MakeSoloAsync(node, parsed, new(options, inUse), Warning));
@@ -36,7 +38,8 @@ internal static class SoloCommand
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "recover",
-            "Rebuilds a cluster that has lost its majority FOR GOOD from one remaining node, which must be stopped. Writes that only the lost nodes had are lost.",
+            "Rebuilds a cluster from one surviving node after the PERMANENT loss of a majority. The node must be stopped. "
+            + "Writes that reached only the lost nodes cannot be recovered.",
             "aq recover -c config/n1.conf",
             "aq recover -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -45,15 +48,16 @@ internal static class SoloCommand
             var options = node.Options(parsed);
             return OfflineNode.Work(() => MakeSolo(node, parsed, options, _ =>
                 $"""
-                WARNING. This makes a new cluster of what {options.Name} alone holds. Do it only if a majority of the members is lost for good, on the
-                node that is left with the highest term and then the longest log (run this on each, and answer no, to see).
-                All nodes that are left and that you do not recover must be reset, and must never run again as they are.
+                WARNING. This creates a new cluster from the data on {options.Name} alone. Continue only if a majority of the members is
+                permanently lost. Choose the surviving node with the highest term, and then the longest log. To compare the nodes, run
+                this command on each of them and answer no. You must reset all other surviving nodes before you start them again.
                 """));
         });
         return command;
     }
 
-    private static int MakeSolo(OfflineNode node, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
+    private static int MakeSolo(
+        OfflineNode node, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
     {
         using var stopped = OfflineNodeStore.Open(new LocalFileSystem(), options);
         var held = stopped.Read();
@@ -64,7 +68,8 @@ internal static class SoloCommand
         var identity = stopped.MakeSolo(held, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. Start it with the same configuration, and then add members."));
+            $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "
+            + $"Start it with the same configuration, and then add members."));
         return ExitCode.Ok;
     }
 
@@ -72,16 +77,19 @@ internal static class SoloCommand
     {
         using var asked = running;
         var seen = await running.LookAsync();
-        Describe(seen.LastIndex, seen.LastTerm, seen.Term, seen.CommitIndex, $"up to entry {seen.CommitIndex}: committed, according to the running node");
+        Describe(
+            seen.LastIndex, seen.LastTerm, seen.Term, seen.CommitIndex,
+            $"up to entry {seen.CommitIndex}: committed, according to the running node");
         node.Ask(parsed, warning(seen.LastIndex));
         var answer = await running.MakeSoloAsync();
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{seen.Name} now forms cluster {answer.Header.ClusterId:x16} alone, in term {answer.Header.RaftTerm} or later. It is still running. You can add members now."));
+            $"{seen.Name} now forms cluster {answer.Header.ClusterId:x16} alone, in term {answer.Header.RaftTerm} or later. "
+            + $"It is still running. You can add members now."));
         return ExitCode.Ok;
     }
 
-    /// <summary>Prints which entries are certainly committed.</summary>
+    /// <summary>Prints which entries are known to be committed.</summary>
     private static void Describe(long lastIndex, long lastTerm, long term, long committed, string certain)
     {
         Console.WriteLine($"has       entries up to {lastIndex} of term {lastTerm}; the node's term is {term}");

@@ -17,12 +17,15 @@ internal static class VoteCommand
 
     private static readonly Argument<string> Address = new("ADDRESS")
     {
-        Description = "The address to listen on for other nodes. 0.0.0.0 means all addresses.", DefaultValueFactory = _ => Usual.ListenAddress,
+        Description = "The address to listen on for other nodes. 0.0.0.0 means all addresses.",
+        DefaultValueFactory = _ => Usual.ListenAddress,
     };
 
     private static readonly Argument<int> Port = new("PORT")
     {
-        Description = "The TCP port to listen on. If it is in use, the next free port is used.", DefaultValueFactory = _ => Usual.Port, CustomParser = ParsePort,
+        Description = "The TCP port to listen on. If it is in use, the next free port is used.",
+        DefaultValueFactory = _ => Usual.Port,
+        CustomParser = ParsePort,
     };
 
     private static readonly Argument<string> BroadcastAddress = new("BROADCAST-ADDRESS")
@@ -32,7 +35,9 @@ internal static class VoteCommand
 
     private static readonly Argument<int> BroadcastPort = new("BROADCAST-PORT")
     {
-        Description = "The UDP port for broadcasts, the same on all nodes.", DefaultValueFactory = _ => Usual.BroadcastPort, CustomParser = ParsePort,
+        Description = "The UDP port for broadcasts, the same on all nodes.",
+        DefaultValueFactory = _ => Usual.BroadcastPort,
+        CustomParser = ParsePort,
     };
 
     private static readonly Option<string?> Name = new("--name", "-n")
@@ -42,7 +47,9 @@ internal static class VoteCommand
 
     private static readonly Option<string> Cluster = new("--cluster")
     {
-        Description = "The name of the cluster. Other clusters are ignored.", HelpName = "NAME", DefaultValueFactory = _ => Usual.ClusterName,
+        Description = "The name of the cluster. Other clusters are ignored.",
+        HelpName = "NAME",
+        DefaultValueFactory = _ => Usual.ClusterName,
     };
 
     private static readonly Option<bool> Debug = new("--debug", "-d") { Description = "Log debug messages too." };
@@ -57,7 +64,8 @@ internal static class VoteCommand
         Description = "A program to run when this node becomes a slave, or stops being the master for another reason.", HelpName = "FILE",
     };
 
-    private static readonly DurationOption ScriptTimeout = new("--script-timeout", "The timeout of these programs. When it ends, they are killed", new RoleOptions().Timeout);
+    private static readonly DurationOption ScriptTimeout =
+        new("--script-timeout", "How long a script may run before it is killed", new RoleOptions().Timeout);
 
     private static readonly Option<bool> ByPort = new("--use-port-instead-of-life-time")
     {
@@ -66,19 +74,24 @@ internal static class VoteCommand
 
     private static readonly Option<string> Minority = new("--on-minority")
     {
-        Description = "The action without a majority: exit with code 4, or wait and join again when there is one.",
+        Description = "What to do without a majority: exit with code 4, or wait and rejoin when a majority is back.",
         HelpName = "exit|wait", DefaultValueFactory = _ => "exit",
     };
 
     private static readonly DurationOption DiscoveryWindow =
-        new("--discovery-window", "How long a new node looks for others before it can become the master", Usual.Election.DiscoveryWindow);
+        new("--discovery-window", "How long a new node looks for peers before it can become the master", Usual.Election.DiscoveryWindow);
 
-    private static readonly DurationOption Lost =
-        new("--lost", "How long a node can be silent before it counts as lost. Use the same time on all nodes", Usual.Election.Lost, min: Usual.Election.Lost, max: TimeSpan.FromMinutes(2));
+    private static readonly DurationOption Lost = new(
+        "--lost",
+        "How long a node can be silent before it is considered lost. Use the same value on all nodes",
+        Usual.Election.Lost,
+        min: Usual.Election.Lost,
+        max: TimeSpan.FromMinutes(2));
 
     private static readonly Option<string?> Advertise = new("--advertise")
     {
-        Description = "The address that other nodes connect to [default: the address of the interface that reaches BROADCAST-ADDRESS].", HelpName = "ADDRESS",
+        Description = "The address that other nodes connect to [default: the address of the interface that reaches BROADCAST-ADDRESS].",
+        HelpName = "ADDRESS",
     };
 
     private static readonly Option<string?> DataDirectory = new("--data-dir")
@@ -88,14 +101,18 @@ internal static class VoteCommand
 
     private static readonly Option<string?> Authority = new("--cacert")
     {
-        Description = "The authority that signs the nodes' certificates. With it, only nodes with such a certificate can join.", HelpName = "FILE",
+        Description = "The certificate authority that signs the nodes' certificates. Only nodes with a certificate from it can join.",
+        HelpName = "FILE",
     };
 
-    private static readonly Option<string?> Certificate = new("--cert") { Description = "The certificate of this node.", HelpName = "FILE" };
+    private static readonly Option<string?> Certificate = new("--cert")
+    {
+        Description = "The certificate of this node.", HelpName = "FILE",
+    };
 
     private static readonly Option<string?> Key = new("--key") { Description = "The private key of the certificate.", HelpName = "FILE" };
 
-    // Option names of similar systems. They work, but the help does not show them.
+    // Hidden aliases, for compatibility with similar systems.
     private static readonly Option<string?> OtherMasterScript = new("--masterScript", "--master_script") { Hidden = true };
     private static readonly Option<string?> OtherSlaveScript = new("--slaveScript", "--slave_script") { Hidden = true };
     private static readonly Option<bool> OtherByPort = new("--use_port_instead_of_life_time") { Hidden = true };
@@ -106,15 +123,16 @@ internal static class VoteCommand
         var command = new DocumentedCommand(
             "vote",
             "Finds the nodes in this network that run the same command, and elects one of them as master. "
-            + "q leaves with a goodbye. Ctrl-C or SIGTERM stops at once, and the others count the node as lost.",
+            + "q leaves gracefully. Ctrl-C or SIGTERM stops immediately, and the other nodes consider this node lost.",
             "aq vote",
             "aq vote 0.0.0.0 8080 255.255.255.255 5595 -n db1 -m ./take-address.sh -s ./drop-address.sh",
             "aq vote 127.0.0.1 8080 127.255.255.255      # several nodes on one machine, for a test",
             "aq vote --on-minority wait --cluster lab",
             "aq vote --cacert certs/ca.crt --cert certs/db1.crt --key certs/db1.key -n db1")
         {
-            Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout, ByPort, Minority,
-            DiscoveryWindow, Lost, Advertise, DataDirectory, Authority, Certificate, Key, OtherMasterScript, OtherSlaveScript, OtherByPort,
+            Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout,
+            ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, Authority, Certificate, Key,
+            OtherMasterScript, OtherSlaveScript, OtherByPort,
         };
         command.SetAction((parsed, _) => VotingProcess.RunAsync(OptionsOf(parsed), new LoggingOptions(), parsed.GetValue(Debug)));
         return command;
@@ -134,7 +152,7 @@ internal static class VoteCommand
 
         Akka = TlsOf(parsed),
 
-        // The command must also work without certificates. The node warns about it.
+        // The command must also work without certificates. The node then logs a warning.
         HasInsecurePeers = parsed.GetValue(Certificate) is null,
         Election = Usual.Election with
         {
@@ -143,7 +161,7 @@ internal static class VoteCommand
             DiscoveryWindow = DiscoveryWindow.Of(parsed),
             Lost = Lost.Of(parsed),
 
-            // A master must stop before the next one can act.
+            // Scale with --lost, so that the old master still stops acting before a new master can start.
             StopActing = Usual.Election.StopActing * (Lost.Of(parsed) / Usual.Election.Lost),
         },
     };
@@ -153,7 +171,8 @@ internal static class VoteCommand
     {
         var (authority, certificate, key) = (parsed.GetValue(Authority), parsed.GetValue(Certificate), parsed.GetValue(Key));
         if (authority is null && certificate is null && key is null) return null;
-        if (authority is null || certificate is null) throw new CommandFailedException(ExitCode.Usage, "TLS needs both --cacert and --cert.");
+        if (authority is null || certificate is null)
+            throw new CommandFailedException(ExitCode.Usage, "TLS needs both --cacert and --cert.");
         return ConfigurationFactory.ParseString(
             $$"""
             akka.remote.socket.tls {
@@ -164,7 +183,8 @@ internal static class VoteCommand
             """);
     }
 
-    private static string Quote(string path) => $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    private static string Quote(string path) =>
+        $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     /// <summary>Returns the scripts after checking them. Errors use the names of the command-line options.</summary>
     private static RoleOptions ScriptsOf(ParseResult parsed)
@@ -186,8 +206,10 @@ internal static class VoteCommand
 
     private static int ParsePort(ArgumentResult result)
     {
-        if (int.TryParse(result.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= ushort.MaxValue) return port;
-        result.AddError($"{result.Argument.Name} '{result.Tokens[0].Value}' is not a port: give a number from 1 to {ushort.MaxValue}.");
+        if (int.TryParse(result.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= ushort.MaxValue)
+            return port;
+        result.AddError($"{result.Argument.Name} '{result.Tokens[0].Value}' is not a port: pass a number from 1 to {ushort.MaxValue}.");
         return 0;
     }
 }

@@ -11,7 +11,8 @@ internal sealed class ClientOptions(OutputFormat usual)
 {
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
-        Description = $"The nodes' client addresses, in the order to try [default: ${string.Join(" or $", EndpointList.Variables)}, else {string.Join(',', EndpointList.Default)}].",
+        Description = $"The nodes' client addresses, in the order to try "
+            + $"[default: ${string.Join(" or $", EndpointList.Variables)}, else {string.Join(',', EndpointList.Default)}].",
         HelpName = "HOST:PORT,...",
         CustomParser = EndpointList.Parse,
     };
@@ -24,7 +25,7 @@ internal sealed class ClientOptions(OutputFormat usual)
 
     private readonly OutputOption _output = new(usual);
 
-    // All clients of a command share it, so that the command asks for the password only once.
+    // Shared by all clients of a command, so that the password is prompted for only once.
     private Login? _login;
 
     public void AddTo(Command command)
@@ -36,28 +37,27 @@ internal sealed class ClientOptions(OutputFormat usual)
         _tls.AddTo(command);
     }
 
-    /// <summary>The option <c>--user</c>.</summary>
     public static Option<string?> UserOption()
     {
         var option = new Option<string?>("--user")
         {
-            Description = $"The user to log in as, if the cluster needs one. Asks for the password if it is missing [default: ${Login.Variable}].",
+            Description = $"The user to log in as, if the cluster needs one. "
+                + $"Asks for the password if it is missing [default: ${Login.Variable}].",
             HelpName = "NAME[:PASSWORD]",
         };
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [var user] && Login.Split(user.Value).Name.Length == 0) result.AddError("--user: the name is empty. Give NAME or NAME:PASSWORD.");
+            if (result.Tokens is [var user] && Login.Split(user.Value).Name.Length == 0)
+                result.AddError("--user: the name is empty. Pass NAME or NAME:PASSWORD.");
         });
         return option;
     }
 
-    /// <summary>The user of <c>--user</c> or of the environment, or null.</summary>
     public static Login? LoginOf(string? user) => user is null ? Login.OfEnvironment() : Login.Parse(user);
 
     public EtcdClient Connect(ParseResult parsed) => Connect(parsed, _timeout.Of(parsed));
 
-    /// <param name="parsed">The command line.</param>
-    /// <param name="timeout">The time for all calls of the client, instead of <c>--timeout</c>.</param>
+    /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
         new(Endpoints(parsed), timeout, _login ??= LoginOf(parsed.GetValue(_user)), _tls.Of(parsed));
 
@@ -69,7 +69,6 @@ internal sealed class ClientOptions(OutputFormat usual)
     public OutputFormat Format(ParseResult parsed) => _output.Of(parsed);
 }
 
-/// <summary>The option <c>--namespace</c> of commands with keys.</summary>
 internal sealed class NamespaceOption
 {
     private readonly Option<Keyspace?> _option = new("--namespace")

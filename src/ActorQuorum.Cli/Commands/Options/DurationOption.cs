@@ -4,18 +4,14 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
-/// <summary>An option that takes a duration with the units of the configuration: 500ms, 10s, 2m, 1h. A number without a unit is in seconds.</summary>
+/// <summary>A duration option with the same units as the configuration: 500ms, 10s, 2m, 1h. A bare number means seconds.</summary>
 internal sealed class DurationOption : Option<TimeSpan?>
 {
     private readonly TimeSpan _default;
     private readonly TimeSpan _min;
     private readonly TimeSpan _max;
 
-    /// <param name="name">The option's name with its dashes.</param>
-    /// <param name="description">The sentence for the help.</param>
-    /// <param name="defaultValue">The value without the option; <see cref="Timeout.InfiniteTimeSpan"/> for no limit.</param>
-    /// <param name="min">The shortest duration; 1 ms if null.</param>
-    /// <param name="max">The longest duration; 1 h if null.</param>
+    /// <remarks>Pass <see cref="Timeout.InfiniteTimeSpan"/> as the default value for "no limit".</remarks>
     public DurationOption(string name, string description, TimeSpan defaultValue, TimeSpan? min = null, TimeSpan? max = null)
         : base(name)
     {

@@ -3,11 +3,11 @@ using ActorQuorum.Cli.Locks;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
-/// <summary>The option <c>--ttl</c> of commands that hold a lock or lead an election.</summary>
+/// <summary>The <c>--ttl</c> option of <c>lock</c> and <c>elect</c>.</summary>
 internal sealed class SessionOptions
 {
     private readonly DurationOption _timeToLive = new(
-        "--ttl", "How long others must wait if this process dies", TimeSpan.FromSeconds(10), min: TimeSpan.FromSeconds(2));
+        "--ttl", "How long other clients must wait if this process dies", TimeSpan.FromSeconds(10), min: TimeSpan.FromSeconds(2));
 
     public void AddTo(Command command) => command.Add(_timeToLive);
 

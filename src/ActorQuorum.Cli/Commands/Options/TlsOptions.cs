@@ -8,9 +8,12 @@ namespace ActorQuorum.Cli.Commands.Options;
 internal sealed class TlsOptions
 {
     private readonly Option<string?> _authority = File(
-        "--cacert", $"The authority that has signed the nodes' certificates [default: ${TlsClient.AuthorityVariable}, or the machine's authorities].");
+        "--cacert",
+        $"The certificate authority that signed the nodes' certificates "
+        + $"[default: ${TlsClient.AuthorityVariable}, or the system trust store].");
 
-    private readonly Option<string?> _certificate = File("--cert", $"The certificate of the user [default: ${TlsClient.CertificateVariable}].");
+    private readonly Option<string?> _certificate =
+        File("--cert", $"The certificate of the user [default: ${TlsClient.CertificateVariable}].");
 
     private readonly Option<string?> _key = File("--key", $"The private key of the certificate [default: ${TlsClient.KeyVariable}].");
 
@@ -23,7 +26,8 @@ internal sealed class TlsOptions
 
     /// <summary>Reads the files. Returns null if there are none.</summary>
     /// <exception cref="CommandFailedException">A file cannot be used.</exception>
-    public TlsClient? Of(ParseResult parsed) => TlsClient.Load(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
+    public TlsClient? Of(ParseResult parsed) =>
+        TlsClient.Load(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
 
     private static Option<string?> File(string name, string description) => new(name) { Description = description, HelpName = "FILE" };
 }

@@ -9,7 +9,7 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
-/// <summary><c>bench</c>: measures how fast a cluster answers. It works with any server of etcd's API.</summary>
+/// <summary><c>bench</c>: measures the throughput and latency of any etcd-compatible cluster.</summary>
 internal static class BenchCommand
 {
     private const string OwnNamespace = "bench";
@@ -20,18 +20,24 @@ internal static class BenchCommand
     private static readonly Option<int> Clients = Number("--clients", "The number of concurrent requests.", 64);
     private static readonly Option<int?> Connections = new("--connections")
     {
-        Description = $"The number of connections, spread over the endpoints [default: as many as clients, at most {MaxConnections}].", HelpName = "N",
+        Description = $"The number of connections, spread over the endpoints [default: as many as clients, at most {MaxConnections}].",
+        HelpName = "N",
     };
 
     private static readonly DurationOption Duration =
         new("--seconds", "How long to measure", TimeSpan.FromSeconds(10), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
 
-    private static readonly DurationOption Warmup = new("--warmup", "How long to warm up before the measurement", TimeSpan.FromSeconds(2), TimeSpan.Zero);
+    private static readonly DurationOption Warmup =
+        new("--warmup", "How long to warm up before the measurement", TimeSpan.FromSeconds(2), TimeSpan.Zero);
 
     private static readonly Option<int> ValueBytes = Number("--value-bytes", "The size of each value.", 100);
-    private static readonly Option<int> Keys = Number("--keys", "The number of different keys. The get and mixed benchmarks write them first.", 10_000);
+    private static readonly Option<int> Keys =
+        Number("--keys", "The number of different keys. The get and mixed benchmarks write them first.", 10_000);
     private static readonly Option<int> Reads = Number("--reads", "The percentage of gets in a mixed benchmark.", 50);
-    private static readonly Option<bool> Serializable = new("--serializable") { Description = "Read from each node's own state, without asking the leader." };
+    private static readonly Option<bool> Serializable = new("--serializable")
+    {
+        Description = "Read from each node's own state, without asking the leader.",
+    };
     private static readonly OutputOption Output = new(OutputFormat.Table);
     private static readonly Option<string[]> Endpoints = new("--endpoints")
     {
@@ -52,7 +58,7 @@ internal static class BenchCommand
             "aq bench put --clients 64 --seconds 10",
             "aq bench get --clients 256 --serializable",
             "aq bench mixed --reads 90 --value-bytes 1000 -o json",
-            "aq bench put --endpoints 127.0.0.1:2379     # any server of etcd's API",
+            "aq bench put --endpoints 127.0.0.1:2379     # any etcd-compatible server",
             $"aq del \"\" --prefix --namespace {OwnNamespace}       # deletes the keys of the benchmark")
         {
             Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, Endpoints, User,
@@ -68,8 +74,9 @@ internal static class BenchCommand
                 return ExitCode.Ok;
             }
 
-            var reason = result.Counts.Reasons is [var most, ..] ? most.Key : "no answer came";
-            throw new CommandFailedException(ExitCode.NoQuorum, $"no request succeeded: {reason}. Check with `aq status`, and --endpoints.");
+            var reason = result.Counts.Reasons is [var most, ..] ? most.Key : "no response";
+            throw new CommandFailedException(
+                ExitCode.NoQuorum, $"no request succeeded: {reason}. Run `aq status` and check --endpoints.");
         });
         return command;
     }
@@ -103,7 +110,8 @@ internal static class BenchCommand
         return await etcd.LogInAsync();
     }
 
-    private static string[] EndpointsOf(ParseResult parsed) => parsed.GetValue(Endpoints) is { Length: > 0 } given ? given : EndpointList.Default;
+    private static string[] EndpointsOf(ParseResult parsed) =>
+        parsed.GetValue(Endpoints) is { Length: > 0 } given ? given : EndpointList.Default;
 
     private static LoadPlan PlanOf(ParseResult parsed)
     {

@@ -8,7 +8,6 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
-/// <summary><c>certs</c>: creates the certificates of a cluster for development.</summary>
 internal static class CertsCommand
 {
     private const string DefaultDirectory = "certs";
@@ -18,24 +17,34 @@ internal static class CertsCommand
     {
         var nodes = new Argument<Node[]>("node")
         {
-            Description = "The name of a node, and the hosts by which others reach it. Not needed with -c.",
+            Description = "The name of a node, and the host names or addresses used to reach it. Not needed with -c.",
             HelpName = "NAME=HOST,...",
             Arity = ArgumentArity.ZeroOrMore,
             CustomParser = result => [.. result.Tokens.Select(token => Parse(token.Value, result.AddError)).OfType<Node>()],
         };
-        var config = new Option<string?>("--config", "-c") { Description = "A configuration with the members of the cluster.", HelpName = "FILE" };
-        var users = new Option<string[]>("--user") { Description = $"A user to create a certificate for. Can be repeated [default: {DefaultUser}].", HelpName = "NAME" };
+        var config = new Option<string?>("--config", "-c")
+        {
+            Description = "A configuration with the members of the cluster.", HelpName = "FILE",
+        };
+        var users = new Option<string[]>("--user")
+        {
+            Description = $"A user to create a certificate for. Can be repeated [default: {DefaultUser}].", HelpName = "NAME",
+        };
         var directory = new Option<string>("--dir")
         {
             Description = "Where to put the files.", HelpName = "DIR", DefaultValueFactory = _ => DefaultDirectory,
         };
-        var days = new Option<int>("--days") { Description = "How long the certificates are valid.", HelpName = "N", DefaultValueFactory = _ => 365 };
+        var days = new Option<int>("--days")
+        {
+            Description = "How long the certificates are valid.", HelpName = "N", DefaultValueFactory = _ => 365,
+        };
         var command = new DocumentedCommand(
             "certs",
-            "Creates an authority, and certificates for the nodes and users of a cluster, for development. Existing files stay: delete a file to renew it.",
+            "Creates a development certificate authority, and certificates for the nodes and users of a cluster. "
+            + "Existing files are kept: delete a certificate to renew it.",
             "aq certs -c config/cluster.conf",
             "aq certs n1=10.0.0.1,n1.example.org n2=10.0.0.2 n3=10.0.0.3",
-            "aq certs --user alice              # a further user")
+            "aq certs --user alice              # an additional user")
         {
             nodes, config, users, directory, days,
         };
@@ -64,10 +73,8 @@ internal static class CertsCommand
         using var folder = new CertificateFolder(directory, DateTimeOffset.UtcNow, lifetime);
         foreach (var node in nodes) folder.AddNode(node.Name, node.Hosts);
         foreach (var user in users) folder.AddUser(user);
-        Console.WriteLine(
-            $"""
-            {(folder.Created.Count == 0 ? "All files already exist" : $"Created {string.Join(", ", folder.Created)}")} in {folder.Paths.Folder}.
-            """);
+        var summary = folder.Created.Count == 0 ? "All files already exist" : $"Created {string.Join(", ", folder.Created)}";
+        Console.WriteLine($"{summary} in {folder.Paths.Folder}.");
         if (nodes.Length > 0)
         {
             Console.WriteLine(
@@ -97,7 +104,8 @@ internal static class CertsCommand
     {
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var hosts = equals < 0 ? [] : word[(equals + 1)..].Split(',', StringSplitOptions.RemoveEmptyEntries);
-        if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost)) return new(word[..equals], hosts);
+        if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost))
+            return new(word[..equals], hosts);
         fail($"'{word}' is not NAME=HOST,..., such as n1=10.0.0.1,n1.example.org.");
         return null;
     }

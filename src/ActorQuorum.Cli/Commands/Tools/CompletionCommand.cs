@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
-/// <summary><c>completion</c>: prints a script for command-line completion.</summary>
 internal static class CompletionCommand
 {
     public static Command Build()

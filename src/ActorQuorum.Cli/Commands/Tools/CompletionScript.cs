@@ -1,8 +1,8 @@
 namespace ActorQuorum.Cli.Commands.Tools;
 
 /// <summary>
-/// Creates scripts for command-line completion. A script asks this program with System.CommandLine's [suggest] directive. It sends the line
-/// without the first word, so an alias works too.
+/// Creates shell completion scripts. Each script gets its suggestions from this program through System.CommandLine's [suggest]
+/// directive. It omits the first word of the line, so that completion also works for an alias.
 /// </summary>
 internal static class CompletionScript
 {

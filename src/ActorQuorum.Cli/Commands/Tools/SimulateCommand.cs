@@ -17,12 +17,20 @@ internal static class SimulateCommand
     {
         var seed = new Option<ulong?>("--seed") { Description = "Run only this seed.", HelpName = "N" };
         var seeds = new Option<string?>("--seeds") { Description = "The range of seeds to run [default: 1..100].", HelpName = "A..B" };
-        var nodes = new Option<int>("--nodes") { Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the constant election.", HelpName = "N", DefaultValueFactory = _ => RunSettings.Default.Nodes };
+        var nodes = new Option<int>("--nodes")
+        {
+            Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the constant election.",
+            HelpName = "N",
+            DefaultValueFactory = _ => RunSettings.Default.Nodes,
+        };
         var duration = new DurationOption(
-            "--duration", "The duration of faults, in virtual time", RunSettings.Default.Duration, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
+            "--duration", "How long to inject faults, in virtual time",
+            RunSettings.Default.Duration, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
         var faults = new Option<string>("--faults")
         {
-            Description = $"A list of faults, separated by commas: {FaultNames.All}; or all (with membership changes in even seeds), or none.", HelpName = "NAMES",
+            Description = $"A list of faults, separated by commas: {FaultNames.All}; "
+                + $"or all (with membership changes in even seeds), or none.",
+            HelpName = "NAMES",
             DefaultValueFactory = _ => RunSettings.Default.Faults,
         };
         var protocol = new Option<string>("--protocol")
@@ -30,11 +38,15 @@ internal static class SimulateCommand
             Description = "The election protocol: raft or constant.", HelpName = "NAME", DefaultValueFactory = _ => "raft",
         };
         protocol.AcceptOnlyFromAmong("raft", "constant");
-        var trace = new Option<string?>("--trace") { Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE" };
+        var trace = new Option<string?>("--trace")
+        {
+            Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE",
+        };
         var view = new Option<bool>("--view") { Description = "Replay a run in the browser. With --seeds: the first run that fails." };
         var command = new DocumentedCommand(
             "simulate",
-            "Runs whole clusters in virtual time with random faults, and checks all guarantees at every step. Repeat a failed run with its seed.",
+            "Runs whole clusters in virtual time with random faults, and checks all guarantees at every step. "
+            + "Repeat a failed run with its seed.",
             "aq simulate --seeds 1..1000",
             "aq simulate --seed 42 --nodes 3 --faults crash,partition --trace run.txt",
             "aq simulate --seed 42 --view",
@@ -47,7 +59,8 @@ internal static class SimulateCommand
             var range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds));
             if (parsed.GetValue(protocol) == "constant")
             {
-                if (parsed.GetValue(view)) throw new CommandFailedException(ExitCode.Usage, "--view shows Raft only: leave out --protocol constant.");
+                if (parsed.GetValue(view))
+                    throw new CommandFailedException(ExitCode.Usage, "--view shows Raft only: omit --protocol constant.");
                 var voting = new VotingSimulationOptions
                 {
                     Seed = range.First,
@@ -58,9 +71,12 @@ internal static class SimulateCommand
                 return RunVotingAsync(voting, range, parsed.GetValue(trace), cancellationToken);
             }
 
-            var settings = new RunSettings(NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes), duration.Of(parsed), parsed.GetValue(faults)!);
+            var settings = new RunSettings(
+                NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes),
+                duration.Of(parsed),
+                parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, range, parsed.GetValue(trace), cancellationToken);
-            if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "give --trace or --view, not both.");
+            if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "pass --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
                 ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.AddressOf(range.First))
                 : ViewFailureAsync(settings, range, cancellationToken);
@@ -70,7 +86,7 @@ internal static class SimulateCommand
 
     private static SeedRange RangeOf(ulong? seed, string? seeds) => (seed, seeds) switch
     {
-        (not null, not null) => throw new CommandFailedException(ExitCode.Usage, "give --seed or --seeds, not both."),
+        (not null, not null) => throw new CommandFailedException(ExitCode.Usage, "pass --seed or --seeds, not both."),
         ({ } one, null) => new(one, one),
         (null, { } many) => SeedRange.Parse(many),
         _ => new(1, 100),
@@ -92,7 +108,8 @@ internal static class SimulateCommand
         return ExitCode.Failed;
     }
 
-    private static async Task<FailedSeed?> FindFailureAsync(RunSettings settings, TextWriter? trace, SeedRange range, CancellationToken cancellationToken)
+    private static async Task<FailedSeed?> FindFailureAsync(
+        RunSettings settings, TextWriter? trace, SeedRange range, CancellationToken cancellationToken)
     {
         var batch = new SimulationBatch(settings, trace, range);
         await ShowProgressAsync(batch, range, batch.RunAsync(cancellationToken));
@@ -100,7 +117,8 @@ internal static class SimulateCommand
         return batch.Failed;
     }
 
-    private static async Task<int> RunVotingAsync(VotingSimulationOptions template, SeedRange range, string? trace, CancellationToken cancellationToken)
+    private static async Task<int> RunVotingAsync(
+        VotingSimulationOptions template, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
         return await new VotingBatch(template with { Trace = file }, range).RunAsync(cancellationToken);
@@ -144,20 +162,26 @@ internal static class SimulateCommand
         bar.Value = batch.Done;
         bar.Description = string.Create(
             CultureInfo.InvariantCulture,
-            $"{batch.Rate:F0} virtual s/s, {batch.Reached.Elections} elections, {batch.Reached.Truncations} truncations, {batch.Reached.CrashesMidWrite} crashes mid-write");
+            $"{batch.Rate:F0} virtual s/s, {batch.Reached.Elections} elections, {batch.Reached.Truncations} truncations, "
+            + $"{batch.Reached.CrashesMidWrite} crashes mid-write");
     }
 
     private static void Summarize(SimulationBatch batch, SeedRange range)
     {
         var reached = batch.Reached;
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{batch.Done} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
+            CultureInfo.InvariantCulture,
+            $"{batch.Done} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
         Console.WriteLine(
-            $"reached: {reached.Elections} elections, {reached.StepDowns} step-downs, {reached.Commits} commits, {reached.Truncations} truncations, "
+            $"reached: {reached.Elections} elections, {reached.StepDowns} step-downs, {reached.Commits} commits, "
+            + $"{reached.Truncations} truncations, "
             + $"{reached.Faults} faults, {reached.CrashesMidWrite} crashes mid-write, {reached.PartitionsHealed} network faults healed, "
-            + $"{reached.CleanStops} clean stops, {reached.Wipes} disks lost, {reached.DamageRefused} damaged logs refused, {reached.Resets} resets, "
-            + $"{reached.Solos} nodes that left their cluster, {reached.AnsweredAlone} operations answered by them, {reached.Snapshots} snapshots, {reached.Installs} installed, {reached.SnapshotsCut} interrupted, "
-            + $"{reached.ChunksDamaged} chunks damaged, {reached.ChunksMisread} misread, {reached.Changes} changes of members, {reached.JointChanges} of the voters, {reached.Joins} joins, "
+            + $"{reached.CleanStops} clean stops, {reached.Wipes} disks lost, {reached.DamageRefused} damaged logs refused, "
+            + $"{reached.Resets} resets, "
+            + $"{reached.Solos} nodes that left their cluster, {reached.AnsweredAlone} operations answered by them, "
+            + $"{reached.Snapshots} snapshots, {reached.Installs} installed, {reached.SnapshotsCut} interrupted, "
+            + $"{reached.ChunksDamaged} chunks damaged, {reached.ChunksMisread} misread, "
+            + $"{reached.Changes} changes of members, {reached.JointChanges} of the voters, {reached.Joins} joins, "
             + $"{reached.LeasesGranted} leases, {reached.KeepAlives} keep-alives, {reached.LeasesExpired} leases expired, "
             + $"{reached.Answered} operations answered, {reached.Unknown} with an unknown outcome");
         if (range.Count == 1 && batch.Last is { } report)

@@ -5,7 +5,6 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Users;
 
-/// <summary><c>auth</c>: enables and disables authentication.</summary>
 internal static class AuthCommand
 {
     public static Command Build() => new DocumentedCommand(
@@ -17,12 +16,14 @@ internal static class AuthCommand
         "aq auth status --user root",
         "aq auth disable --user root")
     {
-        Changing(new("enable", "Enables authentication. The user root must exist, and have the role root.", "aq auth enable"), async (_, etcd) =>
-        {
-            using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.AuthEnableAsync(new(), options), isWrite: true);
-            return "Authentication Enabled";
-        }),
+        Changing(
+            new("enable", "Enables authentication. The root user must exist and have the root role.", "aq auth enable"),
+            async (_, etcd) =>
+            {
+                using var client = etcd();
+                await client.CallAsync((node, options) => node.Auth.AuthEnableAsync(new(), options), isWrite: true);
+                return "Authentication Enabled";
+            }),
         Changing(new("disable", "Disables authentication. Users and roles remain.", "aq auth disable --user root"), async (_, etcd) =>
         {
             using var client = etcd();
@@ -33,8 +34,7 @@ internal static class AuthCommand
     };
 
     /// <summary>Adds the client options to a command, and prints the line that the change returns.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="change">Makes the change. It connects after it has asked for passwords, because the time limit begins then.</param>
+    /// <remarks>The change must prompt for any passwords before it connects, because connecting starts the timeout.</remarks>
     public static DocumentedCommand Changing(DocumentedCommand command, Func<ParseResult, Func<EtcdClient>, Task<string>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);
@@ -66,7 +66,8 @@ internal static class AuthCommand
     private static DocumentedCommand BuildStatus()
     {
         var client = new ClientOptions(OutputFormat.Simple);
-        var command = new DocumentedCommand("status", "Shows whether authentication is enabled.", "aq auth status", "aq auth status -o json");
+        var command = new DocumentedCommand(
+            "status", "Shows whether authentication is enabled.", "aq auth status", "aq auth status -o json");
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {

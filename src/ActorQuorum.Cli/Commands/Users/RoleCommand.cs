@@ -42,7 +42,8 @@ internal static class RoleCommand
     private static DocumentedCommand BuildDelete()
     {
         var role = Name();
-        return AuthCommand.Changing(new("delete", "Deletes a role, and removes it from all users.", "aq role delete shop") { role }, async (parsed, etcd) =>
+        var command = new DocumentedCommand("delete", "Deletes a role, and removes it from all users.", "aq role delete shop") { role };
+        return AuthCommand.Changing(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
             using var client = etcd();
@@ -60,7 +61,10 @@ internal static class RoleCommand
     {
         var role = Name();
         var client = new ClientOptions(OutputFormat.Simple);
-        var command = new DocumentedCommand("show", "Shows the permissions of a role.", "aq role show shop", "aq role show shop -o table") { role };
+        var command = new DocumentedCommand("show", "Shows the permissions of a role.", "aq role show shop", "aq role show shop -o table")
+        {
+            role,
+        };
         command.Aliases.Add("get");
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
@@ -81,7 +85,7 @@ internal static class RoleCommand
         access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
         var command = new DocumentedCommand(
             "grant",
-            "Grants a role a permission for a key or a range. It replaces an earlier one for the same range.",
+            "Grants a role a permission for a key or a range. Replaces any existing permission for the same range.",
             "aq role grant shop readwrite shop/ --prefix",
             "aq role grant shop read settings",
             "aq role grant shop readwrite \"\" --prefix --namespace shop")
@@ -97,7 +101,8 @@ internal static class RoleCommand
             var (first, end) = keys.Read(parsed, space.Of(parsed));
             var permission = new Permission { PermType = TypeOf(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
             using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.RoleGrantPermissionAsync(new() { Name = name, Perm = permission }, options), isWrite: true);
+            await client.CallAsync(
+                (node, options) => node.Auth.RoleGrantPermissionAsync(new() { Name = name, Perm = permission }, options), isWrite: true);
             return $"Role {name} updated";
         });
     }
@@ -107,7 +112,7 @@ internal static class RoleCommand
         var (role, keys, space) = (Name(), new SpanSyntax(), new NamespaceOption());
         var command = new DocumentedCommand(
             "revoke",
-            "Revokes a permission of a role. The range must be the same as in `aq role grant`.",
+            "Revokes a permission from a role. The range must be the same as in `aq role grant`.",
             "aq role revoke shop shop/ --prefix",
             "aq role revoke shop settings")
         {
@@ -121,7 +126,9 @@ internal static class RoleCommand
             var name = parsed.GetRequiredValue(role);
             var (first, end) = keys.Read(parsed, space.Of(parsed));
             using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.RoleRevokePermissionAsync(new() { Role = name, Key = first, RangeEnd = end }, options), isWrite: true);
+            await client.CallAsync(
+                (node, options) => node.Auth.RoleRevokePermissionAsync(new() { Role = name, Key = first, RangeEnd = end }, options),
+                isWrite: true);
             return $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.RangeOf(first, end)} is revoked from role {name}";
         });
     }

@@ -22,12 +22,14 @@ internal static class UserCommand
         BuildAdd(), BuildDelete(), BuildList(), BuildShow(), BuildPassword(),
         BuildRole("grant-role", "Grants a role to a user.", "aq user grant-role alice shop", async (etcd, user, role) =>
         {
-            await etcd.CallAsync((node, options) => node.Auth.UserGrantRoleAsync(new() { User = user, Role = role }, options), isWrite: true);
+            await etcd.CallAsync(
+                (node, options) => node.Auth.UserGrantRoleAsync(new() { User = user, Role = role }, options), isWrite: true);
             return $"Role {role} is granted to user {user}";
         }),
-        BuildRole("revoke-role", "Revokes a role of a user.", "aq user revoke-role alice shop", async (etcd, user, role) =>
+        BuildRole("revoke-role", "Revokes a role from a user.", "aq user revoke-role alice shop", async (etcd, user, role) =>
         {
-            await etcd.CallAsync((node, options) => node.Auth.UserRevokeRoleAsync(new() { Name = user, Role = role }, options), isWrite: true);
+            await etcd.CallAsync(
+                (node, options) => node.Auth.UserRevokeRoleAsync(new() { Name = user, Role = role }, options), isWrite: true);
             return $"Role {role} is revoked from user {user}";
         }),
     };
@@ -35,11 +37,14 @@ internal static class UserCommand
     private static DocumentedCommand BuildAdd()
     {
         var user = NewPassword();
-        var noPassword = new Option<bool>("--no-password") { Description = "Create a user without a password. It needs a certificate to log in." };
+        var noPassword = new Option<bool>("--no-password")
+        {
+            Description = "Create a user without a password. The user needs a certificate to log in.",
+        };
         return AuthCommand.Changing(
             new(
                 "add",
-                "Adds a user. Asks for the password if it is missing. Without a terminal, it is read from standard input.",
+                "Adds a user. If the password is omitted, prompts for it or reads it from standard input.",
                 "aq user add alice",
                 "aq user add alice < password.txt",
                 "aq user add alice:secret")
@@ -64,7 +69,7 @@ internal static class UserCommand
         return AuthCommand.Changing(
             new(
                 "password",
-                "Changes the password of a user. Asks for it if it is missing. Without a terminal, it is read from standard input.",
+                "Changes the password of a user. If the password is omitted, prompts for it or reads it from standard input.",
                 "aq user password alice",
                 "aq user password alice < password.txt")
             {
@@ -73,7 +78,10 @@ internal static class UserCommand
             async (parsed, etcd) =>
             {
                 var (name, password) = Login.Split(parsed.GetRequiredValue(user));
-                var request = new AuthUserChangePasswordRequest { Name = name, Password = password ?? PasswordPrompt.AskForNewPassword(name) };
+                var request = new AuthUserChangePasswordRequest
+                {
+                    Name = name, Password = password ?? PasswordPrompt.AskForNewPassword(name),
+                };
                 using var client = etcd();
                 await client.CallAsync((node, options) => node.Auth.UserChangePasswordAsync(request, options), isWrite: true);
                 return "Password updated";
@@ -101,7 +109,10 @@ internal static class UserCommand
     {
         var user = Name();
         var client = new ClientOptions(OutputFormat.Simple);
-        var command = new DocumentedCommand("show", "Shows the roles of a user.", "aq user show alice", "aq user show alice -o json") { user };
+        var command = new DocumentedCommand("show", "Shows the roles of a user.", "aq user show alice", "aq user show alice -o json")
+        {
+            user,
+        };
         command.Aliases.Add("get");
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
@@ -115,7 +126,8 @@ internal static class UserCommand
         return command;
     }
 
-    private static DocumentedCommand BuildRole(string name, string description, string example, Func<EtcdClient, string, string, Task<string>> change)
+    private static DocumentedCommand BuildRole(
+        string name, string description, string example, Func<EtcdClient, string, string, Task<string>> change)
     {
         var (user, role) = (Name(), RoleCommand.Name());
         return AuthCommand.Changing(new(name, description, example) { user, role }, async (parsed, etcd) =>

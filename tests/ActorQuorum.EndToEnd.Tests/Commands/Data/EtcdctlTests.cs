@@ -28,14 +28,16 @@ public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         (await EtcdctlAsync("put", "old/a", "2")).Output.ShouldBe("OK");
         (await EtcdctlAsync("put", "old/b", "1")).Output.ShouldBe("OK");
-        var header = (await EtcdctlAsync("get", "old/a", "-w", "fields")).Output.Split('\n').First(line => line.StartsWith("\"Revision\"", StringComparison.Ordinal));
+        var header = (await EtcdctlAsync("get", "old/a", "-w", "fields")).Output.Split('\n')
+            .First(line => line.StartsWith("\"Revision\"", StringComparison.Ordinal));
         var revision = long.Parse(header.Split(' ')[^1], CultureInfo.InvariantCulture);
         (await EtcdctlAsync("put", "old/a", "3")).Output.ShouldBe("OK");
         (await EtcdctlAsync("get", "--prefix", "old/", "--sort-by=value", "--order=DESCEND", "--print-value-only")).Output.ShouldBe("3\n1");
         (await EtcdctlAsync("get", "old/a", $"--rev={revision}")).Output.ShouldBe("old/a\n2");
         (await EtcdctlAsync("compact", $"{revision + 1}")).Output.ShouldBe($"compacted revision {revision + 1}");
 
-        var refused = await CliProcess.RunAsync(CliProcess.StartProgram(Found!, $"--endpoints={_cluster.Endpoints}", "get", "old/a", $"--rev={revision}"));
+        var refused = await CliProcess.RunAsync(
+            CliProcess.StartProgram(Found!, $"--endpoints={_cluster.Endpoints}", "get", "old/a", $"--rev={revision}"));
         (refused.Output + refused.Errors).ShouldContain("etcdserver: mvcc: required revision has been compacted");
     }
 
@@ -59,7 +61,7 @@ public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         (await EtcdctlAsync("move-leader", id)).Output.ShouldContain("Leadership transferred from ");
 
-        await Eventually.HoldsAsync("the follower leads", async () => await _cluster.LeaderAsync() == follower);
+        await Eventually.HoldsAsync("the follower becomes the leader", async () => await _cluster.LeaderAsync() == follower);
     }
 
     private async Task<CliProcess> EtcdctlAsync(params IEnumerable<string> arguments)

@@ -13,7 +13,7 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private readonly RealCluster _cluster = three.Cluster;
 
     [Fact]
-    public async Task Commands_under_one_lock_run_one_after_the_other_with_rising_tokens()
+    public async Task Commands_under_one_lock_run_sequentially_with_increasing_tokens()
     {
         using var folder = new ScratchFolder();
         var notes = folder.Write("notes", "");
@@ -24,13 +24,15 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         foreach (var process in ended) process.ExitCode.ShouldBe(0, process.ToString());
         var lines = await File.ReadAllLinesAsync(notes);
         lines.Select(line => line.Split(' ')[0]).ShouldBe(Enumerable.Repeat(new[] { "begin", "end" }, 4).SelectMany(pair => pair));
-        var tokens = lines.Where(line => line.StartsWith("begin order ", StringComparison.Ordinal)).Select(line => int.Parse(line.Split(' ')[2], null)).ToArray();
+        var tokens = lines.Where(line => line.StartsWith("begin order ", StringComparison.Ordinal))
+            .Select(line => int.Parse(line.Split(' ')[2], null))
+            .ToArray();
         tokens.ShouldBe(tokens.Order().Distinct());
         tokens.Length.ShouldBe(4);
     }
 
     [Fact]
-    public async Task The_exit_code_is_that_of_the_command()
+    public async Task Lock_returns_the_exit_code_of_the_command()
     {
         (await CliProcess.RunAsync(Lock("code", "--", "sh", "-c", "exit 7"))).ExitCode.ShouldBe(7);
 
@@ -42,7 +44,8 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task A_signal_reaches_the_command()
     {
-        await using var process = Lock("signal", "--", "sh", "-c", "trap 'echo got it; exit 5' TERM; echo ready; while :; do sleep 0.05; done");
+        await using var process = Lock(
+            "signal", "--", "sh", "-c", "trap 'echo got it; exit 5' TERM; echo ready; while :; do sleep 0.05; done");
         await process.PrintsAsync("ready");
 
         Signals.Send(process.Id, Signals.Terminate);
@@ -67,22 +70,22 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     [Fact]
     [Trait("Issue", "16.8")]
-    public async Task A_waiting_client_names_the_key_it_waits_for()
+    public async Task A_waiting_client_reports_the_key_that_blocks_it()
     {
         await using var holder = Lock("busy");
         await holder.PrintsAsync("busy/");
         await using var second = Lock("busy");
-        await second.PrintsAsync("aq: waiting for the lock busy, which busy/");
-        await second.PrintsAsync($" ({Environment.MachineName}, process {holder.Id}) has");
+        await second.PrintsAsync("aq: waiting for the lock busy, held by busy/");
+        await second.PrintsAsync($" ({Environment.MachineName}, process {holder.Id})");
 
         (await CliProcess.RunAsync("put", "blocked/settings", "1", "--endpoints", _cluster.Endpoints)).ExitCode.ShouldBe(0);
         await using var blocked = Lock("blocked");
-        await blocked.PrintsAsync("aq: waiting for the lock blocked: the key blocked/settings is in the way.");
+        await blocked.PrintsAsync("aq: waiting for the lock blocked: the key blocked/settings is blocking it.");
     }
 
     [Fact]
     [Trait("Issue", "16.8")]
-    public async Task The_lock_does_not_wait_for_the_explanation()
+    public async Task Acquiring_the_lock_is_not_delayed_by_a_slow_wait_reason_lookup()
     {
         await using var holder = Lock("slow");
         await holder.PrintsAsync("slow/");
@@ -91,31 +94,37 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await using var session = await LeaseSession.StartAsync(Connect, TimeSpan.FromSeconds(10), "the lock slow");
         var request = new LockRequest { Name = ByteString.CopyFromUtf8("slow"), Lease = session.Lease.Id };
         var winning = session.WinAsync(
-            Keyspace.Default, "slow", (node, options) => node.Lock.LockAsync(request, options), taken => taken.Key, Timeout.InfiniteTimeSpan);
-        await Eventually.HoldsAsync("the client asks why it waits", () => Volatile.Read(ref reads) == 1, () => $"{reads} reads");
+            Keyspace.Default, "slow", (node, options) => node.Lock.LockAsync(request, options),
+            taken => taken.Key, Timeout.InfiniteTimeSpan);
+        await Eventually.HoldsAsync("the client looks up the wait reason", () => Volatile.Read(ref reads) == 1, () => $"{reads} reads");
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
         (await winning.WaitAsync(TimeSpan.FromSeconds(4))).ShouldNotBeNull();
 
-        // The node that explains the wait hangs for five seconds. The one that reads the key afterwards does not.
+        // The first read (the wait reason) goes to an endpoint that hangs. The second (the acquired key) goes to the cluster.
         EtcdClient Connect(TimeSpan timeout) =>
-            new(timeout == TimeSpan.FromSeconds(5) && Interlocked.Increment(ref reads) == 1 ? [silent.Address] : _cluster.Endpoints.Split(','), timeout);
+            new(
+                timeout == TimeSpan.FromSeconds(5) && Interlocked.Increment(ref reads) == 1
+                    ? [silent.Address]
+                    : _cluster.Endpoints.Split(','),
+                timeout);
     }
 
     [Fact]
-    public async Task A_command_is_ended_when_its_lock_is_lost()
+    public async Task A_command_is_terminated_when_its_lock_is_lost()
     {
         await using var cluster = new RealCluster(3);
         await cluster.StartAsync();
-        await using var process = CliProcess.Start("lock", "lost", "--ttl", "8s", "--endpoints", cluster.Endpoints, "--", "sh", "-c", "echo $$; exec sleep 300");
+        await using var process = CliProcess.Start(
+            "lock", "lost", "--ttl", "8s", "--endpoints", cluster.Endpoints, "--", "sh", "-c", "echo $$; exec sleep 300");
         await Eventually.HoldsAsync("the command runs", () => process.Output.Length > 0, process.ToString);
 
         foreach (var node in cluster.Nodes.Take(2)) await node.KillAsync();
 
         (await process.ExitAsync()).ShouldBe(1, process.ToString());
         process.Errors.ShouldStartWith("aq: lost the lock lost: ");
-        Directory.Exists($"/proc/{process.Output.Trim()}").ShouldBeFalse("the command has ended");
+        Directory.Exists($"/proc/{process.Output.Trim()}").ShouldBeFalse("the command has exited");
     }
 
     [Fact]
@@ -134,5 +143,6 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         observer.Output.Split('\n').Where(line => line is "one" or "two").ShouldBe(["one", "two"]);
     }
 
-    private CliProcess Lock(string name, params IEnumerable<string> words) => CliProcess.Start(["lock", "--endpoints", _cluster.Endpoints, name, .. words]);
+    private CliProcess Lock(string name, params IEnumerable<string> words) =>
+        CliProcess.Start(["lock", "--endpoints", _cluster.Endpoints, name, .. words]);
 }

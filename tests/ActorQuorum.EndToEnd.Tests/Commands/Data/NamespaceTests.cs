@@ -23,7 +23,8 @@ public sealed class NamespaceTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         (await CliAsync("get", "", "--prefix")).ShouldBe("color\nred");
         (await CliAsync("get", "a", "--from-key")).ShouldBe("color\nred");
-        (await FedAsync("value(\"color\") = \"blue\"\n\ndel color --prev-kv\n\n\n", "txn", "--namespace", "shop", "-i")).ShouldBe("SUCCESS\n\n1\ncolor\nblue");
+        (await FedAsync("value(\"color\") = \"blue\"\n\ndel color --prev-kv\n\n\n", "txn", "--namespace", "shop", "-i"))
+            .ShouldBe("SUCCESS\n\n1\ncolor\nblue");
         (await CliAsync("del", "", "--prefix")).ShouldBe("1");
         (await CliAsync("get", "", "--prefix", "--namespace", "shop")).ShouldBe("colour\ngreen");
     }

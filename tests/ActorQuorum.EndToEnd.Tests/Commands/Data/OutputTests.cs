@@ -24,14 +24,16 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
             written at revision 4
             """);
         (await CliAsync("put", "greeting", "ciao", "--prev-kv", "-o", "json")).ShouldBe(
-            """{"header":{ID,"revision":5,"raft_term":T},"prev_kv":{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":4,"version":3,"value":"c2FsdXQ="}}""");
+            """{"header":{ID,"revision":5,"raft_term":T}"""
+            + ""","prev_kv":{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":4,"version":3,"value":"c2FsdXQ="}}""");
         (await CliAsync("get", "greeting")).ShouldBe("greeting\nciao");
         (await CliAsync("get", "greeting", "--print-value-only")).ShouldBe("ciao");
         (await CliAsync("get", "greeting", "--rev", "2")).ShouldBe("greeting\nhello");
         (await CliAsync("get", "greeting", "--keys-only")).ShouldBe("greeting\n");
         (await CliAsync("get", "", "--prefix", "--count-only")).ShouldBe("1");
         (await CliAsync("get", "greeting", "-o", "json")).ShouldBe(
-            """{"header":{ID,"revision":5,"raft_term":T},"kvs":[{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":5,"version":4,"value":"Y2lhbw=="}],"count":1}""");
+            """{"header":{ID,"revision":5,"raft_term":T}"""
+            + ""","kvs":[{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":5,"version":4,"value":"Y2lhbw=="}],"count":1}""");
         (await CliAsync("get", "nothing", "-o", "json")).ShouldBe("""{"header":{ID,"revision":5,"raft_term":T}}""");
         (await CliAsync("put", "odd", "a\tb[red]" + new string('x', 80))).ShouldBe("OK");
         (await CliAsync("get", "", "--prefix", "-o", "table")).ShouldBe($"""
@@ -46,7 +48,8 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
         (await CliAsync("del", "odd", "--prev-kv", "-o", "table")).ShouldEndWith("1 deleted at revision 7");
         (await CliAsync("del", "odd", "-o", "json")).ShouldBe("""{"header":{ID,"revision":7,"raft_term":T}}""");
         (await CliAsync("del", "greeting", "--prev-kv", "-o", "json")).ShouldBe(
-            """{"header":{ID,"revision":8,"raft_term":T},"deleted":1,"prev_kvs":[{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":5,"version":4,"value":"Y2lhbw=="}]}""");
+            """{"header":{ID,"revision":8,"raft_term":T},"deleted":1"""
+            + ""","prev_kvs":[{"key":"Z3JlZXRpbmc=","create_revision":2,"mod_revision":5,"version":4,"value":"Y2lhbw=="}]}""");
         (await CliAsync("compact", "5")).ShouldBe("compacted revision 5");
         (await CliAsync("compact", "6", "-o", "json")).ShouldBe("""{"header":{ID,"revision":8,"raft_term":T}}""");
         (await CliAsync("compact", "7", "-o", "table")).ShouldBe("compacted revision 7");
@@ -59,7 +62,9 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
         var status = (await CliAsync("status", "-o", "simple")).Split('\n');
         status.Length.ShouldBe(3);
         foreach (var (node, line) in _cluster.Nodes.Zip(status))
-            line.ShouldMatch($@"^{Regex.Escape(node.ClientAddress)}, {node.Name}, {(node == leader ? "leader" : "follower")}, \d+, \d+, \d+, \d+, \d+\.\d+\.\d+, {Regex.Escape(node.DataDirectory)}$");
+            line.ShouldMatch(
+                $@"^{Regex.Escape(node.ClientAddress)}, {node.Name}, {(node == leader ? "leader" : "follower")}, "
+                + $@"\d+, \d+, \d+, \d+, \d+\.\d+\.\d+, {Regex.Escape(node.DataDirectory)}$");
 
         using var json = JsonDocument.Parse(await CliAsync("status", "-o", "json"));
         foreach (var (node, item) in _cluster.Nodes.Zip(json.RootElement.EnumerateArray()))
@@ -72,7 +77,8 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
         using var members = JsonDocument.Parse(await CliAsync("members", "-o", "json"));
         members.RootElement.EnumerateArray().Select(member => member.GetProperty("clients")[0].GetString())
             .ShouldBe(_cluster.Nodes.Select(node => "http://" + node.ClientAddress));
-        (await CliAsync("members", "-o", "simple")).Split('\n')[0].ShouldEndWith($", started, n1, http://{_cluster.Nodes[0].PeerAddress}, http://{_cluster.Nodes[0].ClientAddress}, false");
+        (await CliAsync("members", "-o", "simple")).Split('\n')[0].ShouldEndWith(
+            $", started, n1, http://{_cluster.Nodes[0].PeerAddress}, http://{_cluster.Nodes[0].ClientAddress}, false");
     }
 
     [Fact]

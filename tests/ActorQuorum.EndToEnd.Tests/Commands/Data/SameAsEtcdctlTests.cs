@@ -18,7 +18,7 @@ public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNo
     [InlineData("get", "same/", "same/z", "--limit", "1")]
     [InlineData("get", "--from-key", "same/b")]
     [InlineData("del", "same/none")]
-    public async Task Keys_are_printed_the_same_plain_and_as_json(params string[] words)
+    public async Task Key_output_matches_in_plain_and_json_format(params string[] words)
     {
         await _node.PutAsync("same/+", "\u00fc\"<>&\n");
         await _node.PutAsync("same/b", "");
@@ -28,14 +28,15 @@ public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNo
     }
 
     [SkippableFact]
-    public async Task Leases_are_printed_the_same_plain()
+    public async Task Lease_output_matches_in_plain_format()
     {
         (await OursAsync(["lease", "grant", "100h", "--id", "a1"])).ShouldBe("lease 00000000000000a1 granted with TTL(360000s)");
         (await OursAsync(["put", "leased", "1", "--lease", "a1"])).ShouldBe("OK");
         await SameAsync(["lease", "list"], ["lease", "list"]);
         await SameAsync(["lease", "show", "bb"], ["lease", "timetolive", "bb"]);
         await SameAsync(["lease", "keep-alive", "a1", "--once"], ["lease", "keep-alive", "--once", "a1"]);
-        (await OursAsync(["lease", "show", "a1", "--keys"])).ShouldStartWith("lease 00000000000000a1 granted with TTL(360000s), remaining(3599");
+        (await OursAsync(["lease", "show", "a1", "--keys"]))
+            .ShouldStartWith("lease 00000000000000a1 granted with TTL(360000s), remaining(3599");
         (await TheirsAsync(["lease", "revoke", "a1"])).ShouldBe("lease 00000000000000a1 revoked");
         (await _node.GetAsync("leased")).ShouldBeNull();
 
@@ -43,8 +44,9 @@ public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNo
     }
 
     [SkippableFact]
-    public async Task Members_are_printed_the_same_plain() =>
-        (await OursAsync(["members"], "-o", "simple")).Split('\n').Order().ShouldBe((await TheirsAsync(["member", "list"])).Split('\n').Order());
+    public async Task Member_output_matches_in_plain_format() =>
+        (await OursAsync(["members"], "-o", "simple")).Split('\n').Order()
+            .ShouldBe((await TheirsAsync(["member", "list"])).Split('\n').Order());
 
     private async Task<string> OursAsync(string[] words, params string[] options) =>
         (await CliProcess.RunAsync([.. words, "--endpoints", _node.ClientAddress, .. options])).Output;
@@ -52,6 +54,7 @@ public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNo
     private async Task<string> TheirsAsync(string[] words, params string[] options)
     {
         Skip.If(Etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
-        return (await CliProcess.RunAsync(CliProcess.StartProgram(Etcdctl!, ["--endpoints", _node.ClientAddress, .. words, .. options]))).Output;
+        return (await CliProcess.RunAsync(
+            CliProcess.StartProgram(Etcdctl!, ["--endpoints", _node.ClientAddress, .. words, .. options]))).Output;
     }
 }

@@ -30,9 +30,11 @@ public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await _cluster.Nodes[0].PutAsync("txn/a", "2");
         (await TxnAsync(Script)).ShouldBe("FAILURE\n\ntxn/a\n2");
         (await TxnAsync(Script, "-o", "table")).ShouldMatch(
-            @"^FAILURE at revision \d+\n╭─+┬[─┬]+╮\n│ key   │ value │ version │ created │ modified │\n[├┼─┤]+\n│ txn/a │ 2     │ \d+ +│ \d+ +│ \d+ +│\n[╰┴─╯]+\n1 of 1 key at revision \d+$");
+            @"^FAILURE at revision \d+\n╭─+┬[─┬]+╮\n│ key   │ value │ version │ created │ modified │\n[├┼─┤]+\n"
+            + @"│ txn/a │ 2     │ \d+ +│ \d+ +│ \d+ +│\n[╰┴─╯]+\n1 of 1 key at revision \d+$");
         (await TxnAsync(Script, "-o", "json")).ShouldMatch(
-            """^\{"header":\{.*\},"responses":\[\{"Response":\{"response_range":\{"header":\{"revision":\d+\},"kvs":\[\{"key":"dHhuL2E=",.*"value":"Mg=="\}\],"count":1\}\}\}\]\}$""");
+            """^\{"header":\{.*\},"responses":\[\{"Response":\{"response_range":\{"header":\{"revision":\d+\}"""
+            + ""","kvs":\[\{"key":"dHhuL2E=",.*"value":"Mg=="\}\],"count":1\}\}\}\]\}$""");
     }
 
     [SkippableFact]
@@ -57,12 +59,12 @@ public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (await CliProcess.RunAsync("txn", good, "--endpoints", _cluster.Endpoints)).Output.ShouldBe("SUCCESS\n\nOK");
         var refused = await CliProcess.RunAsync("txn", wrong, "--endpoints", _cluster.Endpoints);
         refused.ExitCode.ShouldBe(2);
-        refused.Errors.ShouldBe("aq: line 3 of the transaction, 'set file no': 'set' is no request: there are put, get and del.");
+        refused.Errors.ShouldBe("aq: line 3 of the transaction, 'set file no': 'set' is not a request: use put, get or del.");
         (await _cluster.Nodes[0].GetAsync("file")).ShouldBe("yes");
     }
 
     [Fact]
-    public async Task A_transaction_that_the_server_refuses_ends_with_1()
+    public async Task A_transaction_that_the_server_refuses_exits_with_code_1()
     {
         var refused = await FedAsync(CliProcess.Start("txn", "--endpoints", _cluster.Endpoints), "\nput twice a\nput twice b\n");
 

@@ -7,13 +7,14 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private readonly RealCluster _cluster = three.Cluster;
 
     [Fact]
-    public async Task A_watch_misses_and_repeats_no_change_when_a_node_is_killed()
+    public async Task A_watch_neither_misses_nor_repeats_changes_when_a_node_is_killed()
     {
         var watched = await _cluster.LeaderAsync();
         var others = _cluster.Nodes.Where(node => node != watched).ToArray();
         var endpoints = string.Join(',', others.Prepend(watched).Select(node => node.ClientAddress));
         var first = (await watched.PutAsync("kill/before", "")).Header.Revision;
-        await using var watch = CliProcess.Start("watch", "kill/", "--prefix", "--rev", $"{first}", "--timeout", "40s", "--endpoints", endpoints);
+        await using var watch = CliProcess.Start(
+            "watch", "kill/", "--prefix", "--rev", $"{first}", "--timeout", "40s", "--endpoints", endpoints);
         await watch.PrintsAsync("kill/before");
         for (var i = 0; i < 20; i++) await watched.PutAsync("kill/key", $"value {i}");
         await watched.KillAsync();
@@ -21,7 +22,8 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         for (var i = 20; i < 40; i++) await others[i % 2].PutAsync("kill/key", $"value {i}");
         await watch.PrintsAsync("value 39");
 
-        watch.Output.Split('\n').Where(line => line.StartsWith("value ", StringComparison.Ordinal)).ShouldBe(Enumerable.Range(0, 40).Select(i => $"value {i}"));
+        watch.Output.Split('\n').Where(line => line.StartsWith("value ", StringComparison.Ordinal))
+            .ShouldBe(Enumerable.Range(0, 40).Select(i => $"value {i}"));
         watched.Start();
         await _cluster.LeaderAsync();
     }
@@ -33,19 +35,21 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         var first = (await node.PutAsync("format/a", "1")).Header.Revision;
         await CliProcess.RunAsync("del", "format/a", "--endpoints", node.ClientAddress);
         (await PrintAsync(node, first, "simple", lines: 6)).ShouldBe("PUT\nformat/a\n1\nDELETE\nformat/a\n");
-        (await PrintAsync(node, first, "table", lines: 2)).ShouldBe($"{first,8}  put     format/a = 1\n{first + 1,8}  delete  format/a  (was 1)");
+        (await PrintAsync(node, first, "table", lines: 2))
+            .ShouldBe($"{first,8}  put     format/a = 1\n{first + 1,8}  delete  format/a  (was 1)");
         (await PrintAsync(node, first, "json", lines: 1)).ShouldContain(
             $$$"""{"type":1,"kv":{"key":"Zm9ybWF0L2E=","mod_revision":{{{first + 1}}}}""");
     }
 
     [Fact]
-    public async Task A_compacted_revision_ends_the_command()
+    public async Task Watching_from_a_compacted_revision_fails()
     {
         var node = await _cluster.LeaderAsync();
         var revision = (await node.PutAsync("compacted", "1")).Header.Revision;
         await CliProcess.RunAsync("compact", $"{revision}", "--endpoints", node.ClientAddress);
         var watch = await CliProcess.RunAsync("watch", "compacted", "--rev", "1", "--endpoints", node.ClientAddress);
-        (watch.ExitCode, watch.Errors).ShouldBe((1, $"aq: the changes from revision 1 on were compacted. To start from the oldest available revision, use --rev {revision}"));
+        (watch.ExitCode, watch.Errors).ShouldBe(
+            (1, $"aq: the changes from revision 1 on were compacted. To start from the oldest available revision, use --rev {revision}"));
     }
 
     private static async Task<bool> WritesAsync(RealNode node)
@@ -64,8 +68,12 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private static async Task<string> PrintAsync(RealNode node, long revision, string format, int lines)
     {
         string[] previous = format == "table" ? ["--prev-kv"] : [];
-        await using var watch = CliProcess.Start(["watch", "format/", "--prefix", "--rev", $"{revision}", "-o", format, "--endpoints", node.ClientAddress, .. previous]);
-        await Eventually.HoldsAsync("all events are printed", () => Task.FromResult(watch.Output.Split('\n').Length >= lines && watch.Output.Length > 0), watch.ToString);
+        await using var watch = CliProcess.Start(
+            ["watch", "format/", "--prefix", "--rev", $"{revision}", "-o", format, "--endpoints", node.ClientAddress, .. previous]);
+        await Eventually.HoldsAsync(
+            "all events are printed",
+            () => Task.FromResult(watch.Output.Split('\n').Length >= lines && watch.Output.Length > 0),
+            watch.ToString);
         return watch.Output;
     }
 }

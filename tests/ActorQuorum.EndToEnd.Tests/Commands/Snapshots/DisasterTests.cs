@@ -3,7 +3,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
-/// <summary>The instructions of docs/guides/replace-a-lost-member.md for a lost majority.</summary>
+/// <summary>Follows the steps in docs/guides/replace-a-lost-member.md for recovering from a lost majority.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class DisasterTests
@@ -44,7 +44,7 @@ public sealed class DisasterTests
     }
 
     [Fact]
-    public async Task A_reset_founder_does_not_found_a_second_cluster()
+    public async Task A_reset_founder_does_not_form_a_second_cluster()
     {
         await using var cluster = new RealCluster(1);
         await cluster.StartAsync();
@@ -54,10 +54,12 @@ public sealed class DisasterTests
         {
             var newcomer = cluster.Newcomer();
 
-            // The change that gave the last one its vote may not be complete.
+            // Retry, because the promotion of the previous member may still be in progress.
             await Eventually.HoldsAsync(
                 $"{newcomer.Name} is added",
-                async () => (await CliProcess.RunAsync("member", "add", Named(newcomer), "--endpoints", founder.ClientAddress)).ExitCode == 0, cluster.Describe);
+                async () => (await CliProcess.RunAsync("member", "add", Named(newcomer), "--endpoints", founder.ClientAddress))
+                    .ExitCode == 0,
+                cluster.Describe);
             newcomer.Start("--join", founder.ClientAddress);
             await VotesAsync(cluster, founder, cluster.Nodes.Count);
         }
@@ -71,7 +73,8 @@ public sealed class DisasterTests
 
         foreach (var node in cluster.Nodes.Skip(1)) node.Start();
         await WritesAsync(cluster, cluster.Nodes[1], "meanwhile");
-        await Eventually.HoldsAsync("it has the data of the cluster", async () => await HeldAsync(founder, "meanwhile") == "1", cluster.Describe);
+        await Eventually.HoldsAsync(
+            "the founder has caught up", async () => await HeldAsync(founder, "meanwhile") == "1", cluster.Describe);
         (await founder.GetAsync("before")).ShouldBe("1");
         await cluster.Nodes[1].KillAsync();
         await WritesAsync(cluster, founder, "with its vote");
@@ -87,14 +90,16 @@ public sealed class DisasterTests
 
     private static Task WritesAsync(RealCluster cluster, RealNode node, string key) => Eventually.HoldsAsync(
         $"{node.Name} writes {key}",
-        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0, cluster.Describe);
+        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0,
+        cluster.Describe);
 
     private static Task VotesAsync(RealCluster cluster, RealNode asked, int voters) => Eventually.HoldsAsync(
         $"there are {voters} voters",
         async () =>
         {
             var listed = await CliProcess.RunAsync("member", "list", "-o", "json", "--endpoints", asked.ClientAddress);
-            return listed.ExitCode == 0 && listed.Output.Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == voters;
+            return listed.ExitCode == 0
+                && listed.Output.Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == voters;
         },
         cluster.Describe);
 

@@ -36,11 +36,12 @@ public sealed class SnapshotTests
 
         (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors.ShouldContain("in use by another process");
         await node.DisposeAsync();
-        (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors.ShouldContain("is already the data directory of a node");
+        (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors
+            .ShouldContain("is already the data directory of a node");
         Directory.Move(node.DataDirectory, node.DataDirectory + ".lost");
         var restored = await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile);
         restored.ExitCode.ShouldBe(0, restored.ToString());
-        restored.Output.ShouldContain("a cluster of one");
+        restored.Output.ShouldContain("a single-node cluster");
 
         node.Start();
         await cluster.LeaderAsync();
@@ -79,7 +80,8 @@ public sealed class SnapshotTests
         await CliProcess.RunAsync("put", "k", "v", "--endpoints", node.ClientAddress);
         var file = Path.Combine(cluster.Folder, "etcdctl.snap");
 
-        var saved = await CliProcess.RunAsync(CliProcess.StartProgram(Etcdctl, "--endpoints", node.ClientAddress, "snapshot", "save", file));
+        var saved = await CliProcess.RunAsync(
+            CliProcess.StartProgram(Etcdctl, "--endpoints", node.ClientAddress, "snapshot", "save", file));
         saved.ExitCode.ShouldBe(0, saved.ToString());
         (await CliProcess.RunAsync("snapshot", "status", file)).Output.ShouldContain("keys      1");
     }
@@ -93,18 +95,27 @@ public sealed class SnapshotTests
         await away.DisposeAsync();
         await PutManyAsync(cluster, 400);
         await Eventually.HoldsAsync(
-            "the others have shortened their logs",
-            () => cluster.Running.All(node => node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal)), cluster.Describe);
+            "the other nodes have compacted their logs",
+            () => cluster.Running.All(node => node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal)),
+            cluster.Describe);
         away.Start();
         await Eventually.HoldsAsync(
-            "it has installed a snapshot", () => away.Process!.Output.Contains("installs a snapshot", StringComparison.Ordinal), cluster.Describe);
+            "the follower has installed a snapshot",
+            () => away.Process!.Output.Contains("installs a snapshot", StringComparison.Ordinal),
+            cluster.Describe);
         await Eventually.HoldsAsync(
-            "it has all keys", async () => (await CliProcess.RunAsync("get", "key399", "--endpoints", away.ClientAddress)).Output.Contains("value399", StringComparison.Ordinal), cluster.Describe);
+            "the follower has all keys",
+            async () => (await CliProcess.RunAsync("get", "key399", "--endpoints", away.ClientAddress)).Output
+                .Contains("value399", StringComparison.Ordinal),
+            cluster.Describe);
 
         await away.DisposeAsync();
         away.Start();
         await Eventually.HoldsAsync(
-            "it has them again", async () => (await CliProcess.RunAsync("get", "key0", "--endpoints", away.ClientAddress)).Output.Contains("value0", StringComparison.Ordinal), cluster.Describe);
+            "the follower has its keys after the restart",
+            async () => (await CliProcess.RunAsync("get", "key0", "--endpoints", away.ClientAddress)).Output
+                .Contains("value0", StringComparison.Ordinal),
+            cluster.Describe);
         Directory.GetFiles(Path.Combine(away.DataDirectory, "snapshots")).Length.ShouldBe(1);
     }
 
@@ -124,7 +135,10 @@ public sealed class SnapshotTests
         (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).ExitCode.ShouldBe(0);
         node.Start();
         await Eventually.HoldsAsync(
-            "it follows again", async () => (await CliProcess.RunAsync("get", "key29", "--endpoints", node.ClientAddress)).Output.Contains("value29", StringComparison.Ordinal), cluster.Describe);
+            "the node has caught up",
+            async () => (await CliProcess.RunAsync("get", "key29", "--endpoints", node.ClientAddress)).Output
+                .Contains("value29", StringComparison.Ordinal),
+            cluster.Describe);
     }
 
     [Theory]
@@ -144,7 +158,9 @@ public sealed class SnapshotTests
         alone.Output.ShouldContain("now forms cluster ");
         left.Start();
         await Eventually.HoldsAsync(
-            "it leads alone", async () => (await CliProcess.RunAsync("put", "after", "1", "--endpoints", left.ClientAddress)).ExitCode == 0, cluster.Describe);
+            "the node accepts writes on its own",
+            async () => (await CliProcess.RunAsync("put", "after", "1", "--endpoints", left.ClientAddress)).ExitCode == 0,
+            cluster.Describe);
         (await CliProcess.RunAsync("get", "key119", "--endpoints", left.ClientAddress)).Output.ShouldContain("value119");
     }
 

@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
-/// <summary>The instructions of docs/reference/command-line.md for running nodes.</summary>
+/// <summary>Follows the steps in docs/reference/command-line.md for using solo and reset on a running node.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class SoloTests
@@ -21,9 +21,12 @@ public sealed class SoloTests
         var unasked = CliProcess.Start("solo", "-c", node.ConfigFile);
         unasked.CloseInput();
         (await CliProcess.RunAsync(unasked)).ShouldSatisfyAllConditions(
-            asked => asked.ExitCode.ShouldBe(2), asked => asked.Output.ShouldContain("leaves its cluster for good"), asked => asked.Errors.ShouldContain("--yes"));
+            asked => asked.ExitCode.ShouldBe(2),
+            asked => asked.Output.ShouldContain("will leave its cluster permanently"),
+            asked => asked.Errors.ShouldContain("--yes"));
         (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).ShouldSatisfyAllConditions(
-            refused => refused.ExitCode.ShouldBe(1), refused => refused.Errors.ShouldContain($"shares its cluster with other members ({others[0].Name}, {others[1].Name})"));
+            refused => refused.ExitCode.ShouldBe(1),
+            refused => refused.Errors.ShouldContain($"shares its cluster with other members ({others[0].Name}, {others[1].Name})"));
         (await CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("in use by another process");
 
         var alone = await CliProcess.RunAsync("solo", "-c", node.ConfigFile, "--yes");
@@ -42,7 +45,7 @@ public sealed class SoloTests
         await DoneAsync("member", "add", $"{node.Name}={node.PeerAddress},{node.ClientAddress}", "--endpoints", others[0].ClientAddress);
         await DoneAsync("reset", "-c", node.ConfigFile, "--yes");
         await Eventually.HoldsAsync(
-            "it votes again",
+            "the node is a voter again",
             async () => (await CliProcess.RunAsync("member", "list", "-o", "json", "--endpoints", others[0].ClientAddress)).Output
                 .Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == 3,
             cluster.Describe);
@@ -56,7 +59,8 @@ public sealed class SoloTests
             LinesOf(each, "(Cluster)").ShouldBeLessThanOrEqualTo(2, each.Process!.Output);
     }
 
-    private static int LinesOf(RealNode node, string text) => node.Process!.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
+    private static int LinesOf(RealNode node, string text) =>
+        node.Process!.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
 
     private static async Task DoneAsync(params string[] words)
     {
@@ -66,5 +70,6 @@ public sealed class SoloTests
 
     private static Task WritesAsync(RealCluster cluster, RealNode node, string key) => Eventually.HoldsAsync(
         $"{node.Name} writes {key}",
-        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0, cluster.Describe);
+        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0,
+        cluster.Describe);
 }

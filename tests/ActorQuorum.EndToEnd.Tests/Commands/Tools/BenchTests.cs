@@ -49,15 +49,17 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         var none = await CliProcess.RunAsync("bench", "get", "--seconds", "0.5", "--endpoints", "127.0.0.1:1");
         none.ExitCode.ShouldBe(3);
-        none.Errors.ShouldContain("0 of 10000 keys could be written beforehand, and then none for 5 s: 127.0.0.1:1: Connection refused");
+        none.Errors.ShouldContain(
+            "0 of 10000 keys were written during setup, then no write succeeded for 5 s: 127.0.0.1:1: Connection refused");
     }
 
     [Fact]
     public async Task An_interrupted_benchmark_prints_its_results()
     {
-        var bench = CliProcess.Start("bench", "put", "--seconds", "600", "--warmup", "0", "--clients", "2", "-o", "simple", "--endpoints", _cluster.Endpoints);
+        var bench = CliProcess.Start(
+            "bench", "put", "--seconds", "600", "--warmup", "0", "--clients", "2", "-o", "simple", "--endpoints", _cluster.Endpoints);
         await Eventually.HoldsAsync(
-            "it has written more keys than the other tests", async () => await BenchKeysAsync() > OtherKeys, bench.ToString);
+            "the benchmark has written more keys than the other tests", async () => await BenchKeysAsync() > OtherKeys, bench.ToString);
         Signals.Send(bench.Id, Signals.Interrupt);
 
         var ended = await CliProcess.RunAsync(bench);
@@ -82,7 +84,8 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     private async Task<int> BenchKeysAsync()
     {
-        var count = await CliProcess.RunAsync("get", "", "--prefix", "--count-only", "--namespace", "bench", "--endpoints", _cluster.Endpoints);
+        var count = await CliProcess.RunAsync(
+            "get", "", "--prefix", "--count-only", "--namespace", "bench", "--endpoints", _cluster.Endpoints);
         return int.Parse(count.Output, System.Globalization.CultureInfo.InvariantCulture);
     }
 
@@ -90,8 +93,8 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         var ended = await CliProcess.RunAsync(
         [
-            "bench", .. arguments, "--seconds", "3", "--warmup", "0", "--clients", "8", "--connections", "4", "--keys", $"{OtherKeys}", "-o", "json",
-            "--endpoints", endpoints,
+            "bench", .. arguments, "--seconds", "3", "--warmup", "0", "--clients", "8", "--connections", "4",
+            "--keys", $"{OtherKeys}", "-o", "json", "--endpoints", endpoints,
         ]);
         ended.ExitCode.ShouldBe(0, ended.ToString());
         return JsonDocument.Parse(ended.Output);

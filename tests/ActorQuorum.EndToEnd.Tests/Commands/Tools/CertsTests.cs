@@ -10,18 +10,19 @@ public sealed class CertsTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Only_their_user_can_read_the_files()
+    public async Task Only_the_owner_can_read_the_files()
     {
         (await CertsAsync("n1=10.0.0.1")).ExitCode.ShouldBe(0);
         var files = Directory.GetFiles(Certs);
-        files.Select(Path.GetFileName).Order(StringComparer.Ordinal).ShouldBe(["ca.crt", "ca.key", "n1.crt", "n1.key", "user-root.crt", "user-root.key"]);
+        files.Select(Path.GetFileName).Order(StringComparer.Ordinal)
+            .ShouldBe(["ca.crt", "ca.key", "n1.crt", "n1.key", "user-root.crt", "user-root.key"]);
         if (OperatingSystem.IsWindows()) return;
         foreach (var file in files) File.GetUnixFileMode(file).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite, file);
         File.GetUnixFileMode(Certs).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
     [Fact]
-    public async Task A_certificate_names_the_hosts_of_the_node()
+    public async Task A_node_certificate_contains_the_hosts_of_the_node()
     {
         (await CertsAsync("n1=10.0.0.1,n1.example.org", "--days", "3")).ExitCode.ShouldBe(0);
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certs, "n1.crt"));
@@ -33,7 +34,7 @@ public sealed class CertsTests : IDisposable
     }
 
     [Fact]
-    public async Task Later_certificates_have_the_same_authority_and_existing_ones_stay()
+    public async Task A_second_run_reuses_the_CA_and_keeps_existing_certificates()
     {
         (await CertsAsync("n1=10.0.0.1")).ExitCode.ShouldBe(0);
         var before = await File.ReadAllTextAsync(Path.Combine(Certs, "n1.crt"));

@@ -14,7 +14,8 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         var leader = await _cluster.LeaderAsync();
         await leader.PutAsync("debug", "1");
         foreach (var node in _cluster.Nodes)
-            await Eventually.HoldsAsync($"{node.Name} has the last entry", async () => await node.GetAsync("debug", serializable: true) == "1");
+            await Eventually.HoldsAsync(
+                $"{node.Name} has the last entry", async () => await node.GetAsync("debug", serializable: true) == "1");
         using var json = JsonDocument.Parse((await CliAsync("debug", "--all", "-o", "json")).Output);
         var nodes = json.RootElement.EnumerateArray().ToDictionary(node => node.GetProperty("name").GetString()!);
 
@@ -32,8 +33,8 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             node.GetProperty("peers").GetArrayLength().ShouldBe(2);
             node.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("name").GetString()).ShouldBe(
             [
-                "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots", "requests pending", "requests leaderless",
-                "disk gathering", "disk writing", "reads behind apply",
+                "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots",
+                "requests pending", "requests leaderless", "disk gathering", "disk writing", "reads behind apply",
             ]);
         }
 
@@ -45,7 +46,7 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_node_can_be_given_by_name_id_or_address()
+    public async Task A_node_can_be_specified_by_name_id_or_address()
     {
         var node = _cluster.Nodes[1];
         var byName = await CliAsync("debug", node.Name, "-o", "simple");
@@ -62,7 +63,8 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         var table = (await CliAsync("debug", "--all")).Output.Split('\n');
 
         table[1].ShouldMatch(@"^│ +│ n1 +│ n2 +│ n3 +│$");
-        foreach (var field in (string[])["role", "term", "vote", "log first", "log last", "log durable", "log commit", "log applied", "mailbox election"])
+        string[] fields = ["role", "term", "vote", "log first", "log last", "log durable", "log commit", "log applied", "mailbox election"];
+        foreach (var field in fields)
             table.ShouldContain(line => line.StartsWith($"│ {field} ", StringComparison.Ordinal), field);
         table.ShouldContain($"{(await _cluster.LeaderAsync()).Name} has this information about its followers:");
     }
@@ -72,7 +74,7 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         (await FailAsync(1, "debug", "n9")).Errors.ShouldBe("aq: 'n9' is not a member; the members are n1, n2, n3.");
         (await FailAsync(1, "debug", "127.0.0.1:1")).Errors.ShouldStartWith("aq: 127.0.0.1:1: Connection refused.");
-        (await FailAsync(2, "debug")).Errors.ShouldContain("give a NODE");
+        (await FailAsync(2, "debug")).Errors.ShouldContain("pass either a NODE");
         (await FailAsync(2, "debug", "n1", "--all")).Errors.ShouldContain("not both");
     }
 

@@ -63,7 +63,7 @@ public sealed class SimulateTests
     [InlineData("--trace needs a single --seed", "--trace", "x.txt")]
     [InlineData("--trace or --view, not both", "--trace", "x.txt", "--view")]
     [InlineData("--view shows Raft only", "--view", "--protocol", "constant")]
-    public async Task An_invalid_command_line_ends_with_2_and_the_reason(string why, params string[] arguments)
+    public async Task An_invalid_command_line_exits_with_code_2_and_prints_the_reason(string why, params string[] arguments)
     {
         var wrong = await CliProcess.RunAsync(["simulate", .. arguments]);
 

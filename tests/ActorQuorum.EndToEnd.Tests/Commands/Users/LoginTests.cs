@@ -6,7 +6,9 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Users;
 
 public sealed class LoginTests
 {
-    /// <summary>A node that gets a token for the first time checks when the user logged in.</summary>
+    /// <summary>
+    /// A node that has not seen a token before judges it by the login time, so even a token in constant use must be renewed.
+    /// </summary>
     [Fact]
     public async Task A_token_is_replaced_after_four_minutes_although_it_is_in_use()
     {

@@ -18,15 +18,17 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         (await EtcdctlAsync("root", "endpoint", "health", "--cluster")).Errors.ShouldNotContain("unhealthy");
         (await EtcdctlAsync("root", "member", "list")).Output.ShouldContain($"https://{cluster.Nodes[0].ClientAddress}");
 
-        var plain = await CliProcess.RunAsync(CliProcess.StartProgram("etcdctl", "--endpoints", cluster.Nodes[0].ClientAddress, "--command-timeout=2s", "get", "a"));
+        var plain = await CliProcess.RunAsync(CliProcess.StartProgram(
+            "etcdctl", "--endpoints", cluster.Nodes[0].ClientAddress, "--command-timeout=2s", "get", "a"));
         plain.ExitCode.ShouldNotBe(0);
         plain.Output.ShouldBe("");
 
-        // A client that does not trust the node says so in the handshake.
+        // A client that does not trust the node reports this during the handshake.
         var foreign = Path.Combine(cluster.Folder, "of others");
         (await CliProcess.RunAsync("certs", "--dir", foreign)).ExitCode.ShouldBe(0);
         await CliProcess.RunAsync(CliProcess.StartProgram(
-            "etcdctl", "--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", "--cacert", Path.Combine(foreign, "ca.crt"), "--command-timeout=5s", "get", "a"));
+            "etcdctl", "--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", "--cacert", Path.Combine(foreign, "ca.crt"),
+            "--command-timeout=5s", "get", "a"));
         await cluster.Nodes[0].Process!.PrintsAsync("closed a connection from 127.0.0.1: it refuses the certificate of this node");
     }
 
@@ -45,17 +47,20 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     }
 
     [Fact]
-    public async Task Variables_replace_the_options()
+    public async Task Environment_variables_can_replace_the_options()
     {
-        string[] variables = [$"AQ_CACERT={cluster.File("ca.crt")}", $"AQ_CERT={cluster.File("user-root.crt")}", $"AQ_KEY={cluster.File("user-root.key")}"];
-        var got = await CliProcess.RunAsync(CliProcess.StartProgram("env", [.. variables, "dotnet", s_aq, "put", "c", "3", "--endpoints", cluster.Endpoints]));
+        string[] variables =
+            [$"AQ_CACERT={cluster.File("ca.crt")}", $"AQ_CERT={cluster.File("user-root.crt")}", $"AQ_KEY={cluster.File("user-root.key")}"];
+        var got = await CliProcess.RunAsync(
+            CliProcess.StartProgram("env", [.. variables, "dotnet", s_aq, "put", "c", "3", "--endpoints", cluster.Endpoints]));
         got.Output.ShouldBe("OK", got.ToString());
     }
 
     [Fact]
-    public async Task A_certificate_is_a_user()
+    public async Task A_client_certificate_authenticates_its_user()
     {
-        foreach (var words in (string[])["user add root --no-password", "user add alice --no-password", "user grant-role root root", "auth enable"])
+        string[] setup = ["user add root --no-password", "user add alice --no-password", "user grant-role root root", "auth enable"];
+        foreach (var words in setup)
             (await AqAsync("root", words.Split(' '))).ExitCode.ShouldBe(0, words);
         try
         {
@@ -69,20 +74,24 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     }
 
     [Fact]
-    public async Task Wrong_uses_have_clear_errors()
+    public async Task Wrong_TLS_options_produce_clear_errors()
     {
         var node = cluster.Nodes[0].ClientAddress;
-        (await ConnectAsync("put", "e", "1", "--endpoints", node)).Errors.ShouldContain("If it needs TLS, use https:// or give --cacert");
-        (await ConnectAsync("put", "e", "1", "--endpoints", "https://" + node)).Errors.ShouldContain("no trusted authority has signed its certificate");
+        (await ConnectAsync("put", "e", "1", "--endpoints", node)).Errors
+            .ShouldContain("If it needs TLS, use https:// or specify --cacert");
+        (await ConnectAsync("put", "e", "1", "--endpoints", "https://" + node)).Errors
+            .ShouldContain("no trusted authority has signed its certificate");
         var foreign = Path.Combine(cluster.Folder, "foreign");
         (await CliProcess.RunAsync("certs", "--dir", foreign)).ExitCode.ShouldBe(0);
         (await ConnectAsync("put", "e", "1", "--endpoints", node, "--cacert", Path.Combine(foreign, "ca.crt"))).Errors
             .ShouldContain("no trusted authority has signed its certificate");
         var refused = await ConnectAsync(
-            "put", "e", "1", "--endpoints", node, "--cacert", cluster.File("ca.crt"), "--cert", Path.Combine(foreign, "user-root.crt"), "--key", Path.Combine(foreign, "user-root.key"));
-        refused.Errors.ShouldContain("If it needs a certificate, give --cert and --key");
+            "put", "e", "1", "--endpoints", node, "--cacert", cluster.File("ca.crt"),
+            "--cert", Path.Combine(foreign, "user-root.crt"), "--key", Path.Combine(foreign, "user-root.key"));
+        refused.Errors.ShouldContain("If it needs a certificate, specify --cert and --key");
         refused.ExitCode.ShouldBe(3);
-        (await CliProcess.RunAsync("get", "e", "--endpoints", node, "--cacert", "no.crt")).Errors.ShouldContain("--cacert cannot be read from no.crt");
+        (await CliProcess.RunAsync("get", "e", "--endpoints", node, "--cacert", "no.crt")).Errors
+            .ShouldContain("--cacert cannot be read from no.crt");
     }
 
     [Fact]
@@ -90,23 +99,27 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     {
         using var folder = new ScratchFolder();
         var basePort = FreePorts.BasePort();
-        await using var local = CliProcess.Start("cluster", "--tls", "--nodes", "1", "--data-dir", folder.Path, "--base-port", $"{basePort}");
+        await using var local = CliProcess.Start(
+            "cluster", "--tls", "--nodes", "1", "--data-dir", folder.Path, "--base-port", $"{basePort}");
         await local.PrintsAsync("export AQ_CACERT=");
         var files = Path.Combine(folder.Path, "certs");
-        await Eventually.HoldsAsync("it answers over TLS", async () => (await CliProcess.RunAsync(
+        await Eventually.HoldsAsync("the node answers over TLS", async () => (await CliProcess.RunAsync(
             "put", "a", "1", "--endpoints", FreePorts.Client(basePort, 1), "--cacert", Path.Combine(files, "ca.crt"),
             "--cert", Path.Combine(files, "user-root.crt"), "--key", Path.Combine(files, "user-root.key"))).ExitCode == 0, local.ToString);
 
-        // Otherwise its node could still write while the folder is deleted.
+        // Stop the cluster cleanly, or its node could still be writing while the folder is deleted.
         local.Type("q");
         await local.ExitAsync();
     }
 
-    /// <summary>Runs a command until it is fast enough to connect, which it must be within two seconds.</summary>
+    /// <summary>Runs a command, and retries if it hits the two-second connect timeout on a busy machine.</summary>
     private static Task<CliProcess> ConnectAsync(params string[] words) => Eventually.GivesAsync("it connects in time", async () =>
-        await CliProcess.RunAsync(words) is var ended && ended.Errors.Contains("no connection in ", StringComparison.Ordinal) ? null : ended);
+        await CliProcess.RunAsync(words) is var ended && ended.Errors.Contains("no connection in ", StringComparison.Ordinal)
+            ? null
+            : ended);
 
-    private Task<CliProcess> AqAsync(string user, params IEnumerable<string> words) => CliProcess.RunAsync([.. words, .. cluster.Options(user), "--endpoints", cluster.Endpoints]);
+    private Task<CliProcess> AqAsync(string user, params IEnumerable<string> words) =>
+        CliProcess.RunAsync([.. words, .. cluster.Options(user), "--endpoints", cluster.Endpoints]);
 
     private Task<CliProcess> EtcdctlAsync(string user, params IEnumerable<string> words) => CliProcess.RunAsync(CliProcess.StartProgram(
         "etcdctl", ["--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", .. cluster.Options(user), .. words]));
@@ -123,16 +136,20 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
 
         internal string File(string name) => Path.Combine(Folder, "certs", name);
 
-        internal string[] Options(string user) => ["--cacert", File("ca.crt"), "--cert", File($"user-{user}.crt"), "--key", File($"user-{user}.key")];
+        internal string[] Options(string user) =>
+            ["--cacert", File("ca.crt"), "--cert", File($"user-{user}.crt"), "--key", File($"user-{user}.key")];
 
         public async Task InitializeAsync()
         {
             var config = Path.Combine(Folder, "cluster.conf");
-            var created = await CliProcess.RunAsync("certs", "-c", config, "--dir", Path.Combine(Folder, "certs"), "--user", "root", "--user", "alice");
+            var created = await CliProcess.RunAsync(
+                "certs", "-c", config, "--dir", Path.Combine(Folder, "certs"), "--user", "root", "--user", "alice");
             created.ExitCode.ShouldBe(0, created.ToString());
 
-            // As a user would paste them.
-            var settings = created.Output[created.Output.IndexOf("actorquorum.server.tls", StringComparison.Ordinal)..created.Output.IndexOf("Clients need", StringComparison.Ordinal)];
+            // Copy the printed settings into the configuration, as a user would.
+            var start = created.Output.IndexOf("actorquorum.server.tls", StringComparison.Ordinal);
+            var end = created.Output.IndexOf("Clients need", StringComparison.Ordinal);
+            var settings = created.Output[start..end];
             await System.IO.File.AppendAllTextAsync(config, settings);
             var tls = TlsClient.Load(File("ca.crt"), File("user-root.crt"), File("user-root.key"));
             foreach (var node in Nodes) node.Tls = tls;

@@ -16,14 +16,16 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await PrintsAsync("User root created", "user", "add", Root);
         await PrintsAsync("Role root is granted to user root", "user", "grant-role", "root", "root");
         await PrintsAsync("Authentication Enabled", "auth", "enable");
-        await FailsAsync("etcdserver: user name is empty. The cluster needs a user: give --user, or set AQ_USER.", "get", "a");
-        await FailsAsync("The cluster needs a user: give --user, or set AQ_USER.", "status");
+        await FailsAsync("etcdserver: user name is empty. The cluster needs a user: pass --user, or set AQ_USER.", "get", "a");
+        await FailsAsync("The cluster needs a user: pass --user, or set AQ_USER.", "status");
         await FailsAsync("etcdserver: authentication failed, invalid user ID or password", "get", "a", "--user", "root:wrong");
 
         await PrintsAsync("Role shop created", "role", "add", "shop", "--user", Root);
         await PrintsAsync("Role shop updated", "role", "grant", "shop", "readwrite", "shop/", "--prefix", "--user", Root);
         await PrintsAsync("Role shop updated", "role", "grant", "shop", "read", "settings", "--user", Root);
-        await PrintsAsync("Role shop\nKV Read:\n\tsettings\n\t[shop/, shop0) (prefix shop/)\nKV Write:\n\t[shop/, shop0) (prefix shop/)", "role", "show", "shop", "--user", Root);
+        await PrintsAsync(
+            "Role shop\nKV Read:\n\tsettings\n\t[shop/, shop0) (prefix shop/)\nKV Write:\n\t[shop/, shop0) (prefix shop/)",
+            "role", "show", "shop", "--user", Root);
         await PrintsAsync("User alice created", "user", "add", Alice, "--user", Root);
         await PrintsAsync("Role shop is granted to user alice", "user", "grant-role", "alice", "shop", "--user", Root);
         await PrintsAsync("alice\nroot", "user", "list", "--user", Root);
@@ -38,7 +40,9 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         }
 
         await RenewsWithOneLoginAsync(_cluster.Nodes[0]);
-        await PrintsAsync("Permission of range [shop/, shop0) is revoked from role shop", "role", "revoke", "shop", "shop/", "--prefix", "--user", Root);
+        await PrintsAsync(
+            "Permission of range [shop/, shop0) is revoked from role shop",
+            "role", "revoke", "shop", "shop/", "--prefix", "--user", Root);
         await FailsAsync("etcdserver: permission denied", "get", "shop/color", "--user", Alice);
         await PrintsAsync("Password updated", "user", "password", "alice:new", "--user", Root);
         await FailsAsync("authentication failed", "get", "settings", "--user", Alice);
@@ -46,7 +50,8 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await PrintsAsync("OK", "put", "settings", "x");
 
         // Passwords are never stored.
-        foreach (var file in _cluster.Nodes.SelectMany(node => Directory.EnumerateFiles(node.DataDirectory, "*", SearchOption.AllDirectories)))
+        var files = _cluster.Nodes.SelectMany(node => Directory.EnumerateFiles(node.DataDirectory, "*", SearchOption.AllDirectories));
+        foreach (var file in files)
         {
             if (Path.GetFileName(file) == "lock") continue;
             await using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
@@ -55,7 +60,7 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         }
     }
 
-    /// <summary>With a login for each renewal, the command would also ask for the password each time.</summary>
+    /// <summary>If the command logged in for each renewal, it would also prompt for the password each time.</summary>
     private static async Task RenewsWithOneLoginAsync(RealNode node)
     {
         string[] options = ["--user", Alice, "--endpoints", node.ClientAddress];
@@ -71,7 +76,8 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         using var http = new HttpClient();
         var metrics = await http.GetStringAsync(new Uri($"http://{node.ClientAddress}/metrics"));
         return metrics.Split('\n')
-            .Where(line => line.StartsWith("actorquorum_server_requests_total", StringComparison.Ordinal) && line.Contains("Auth/Authenticate", StringComparison.Ordinal))
+            .Where(line => line.StartsWith("actorquorum_server_requests_total", StringComparison.Ordinal)
+                && line.Contains("Auth/Authenticate", StringComparison.Ordinal))
             .Sum(line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], System.Globalization.CultureInfo.InvariantCulture));
     }
 
