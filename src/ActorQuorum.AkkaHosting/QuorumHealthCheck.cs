@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Runs a health check of the node for an actor system.</summary>
+/// <summary>Adapts a node health check to Akka.Hosting's health check interface.</summary>
 internal sealed class QuorumHealthCheck(Func<QuorumNode, IHealthCheck> create) : IAkkaHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default) =>

@@ -12,23 +12,25 @@ namespace ActorQuorum.AkkaHosting;
 public static class QuorumHostingExtensions
 {
     /// <summary>
-    /// Connects the actor system with the node that <c>AddActorQuorum</c> has added. The system's event stream then publishes
+    /// Connects the actor system to the node registered by <c>AddActorQuorum</c>. The system's event stream then publishes
     /// <see cref="RoleChanged"/>. Call <c>AddActorQuorum</c> before <c>AddAkka</c>, so that the node stops after the actor system.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorum(this AkkaConfigurationBuilder builder) => builder.WithNode(QuorumSetup.FromServices);
 
-    /// <summary>Connects the actor system with a node that the program has started. The program stops the node after the actor system.</summary>
+    /// <summary>Connects the actor system to a node that the application has started.</summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="node">The node.</param>
+    /// <param name="node">The node. Stop it after the actor system has terminated.</param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorum(this AkkaConfigurationBuilder builder, QuorumNode node) =>
         builder.WithNode(new QuorumSetup(node));
 
-    /// <summary>Connects the actor system with a quorum outside this process. It can use leases, but no quorum singletons and no health checks.</summary>
+    /// <summary>
+    /// Connects the actor system to a quorum outside this process. Leases are supported, but quorum singletons and health checks are not.
+    /// </summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="store">The store of a <c>QuorumClient</c>. The program disposes of the client after the actor system has ended.</param>
+    /// <param name="store">The store of a <c>QuorumClient</c>. Dispose the client after the actor system has terminated.</param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorum(this AkkaConfigurationBuilder builder, QuorumStore store)
     {
@@ -37,8 +39,8 @@ public static class QuorumHostingExtensions
     }
 
     /// <summary>
-    /// Adds a lease on the quorum. Pass the same options to <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and <c>ShardOptions</c>. The actor
-    /// system needs <c>WithQuorum</c> too.
+    /// Adds a lease backed by the quorum. Pass the same options to <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and
+    /// <c>ShardOptions</c>. You must also call <c>WithQuorum</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="options">The settings, or null for the defaults.</param>
@@ -50,9 +52,11 @@ public static class QuorumHostingExtensions
         return builder;
     }
 
-    /// <summary>Adds a lease on the quorum. Otherwise the same as <see cref="WithQuorumLease(AkkaConfigurationBuilder, QuorumLeaseOptions?)"/>.</summary>
+    /// <summary>
+    /// Adds a lease backed by the quorum. See <see cref="WithQuorumLease(AkkaConfigurationBuilder, QuorumLeaseOptions?)"/> for details.
+    /// </summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="configure">Changes the settings.</param>
+    /// <param name="configure">A callback that configures the lease.</param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorumLease(this AkkaConfigurationBuilder builder, Action<QuorumLeaseOptions> configure)
     {
@@ -63,18 +67,19 @@ public static class QuorumHostingExtensions
     }
 
     /// <summary>
-    /// Runs an actor on the leader of the quorum only, and registers a proxy that sends messages to it from every node. When the leader is killed,
-    /// the next one starts the actor in about a second. The node must be embedded in this process.
+    /// Runs an actor only on the quorum's leader, and registers a proxy on every node that forwards messages to it. If the leader
+    /// crashes, the new leader starts the actor in about a second. The node must be embedded in this process.
     /// </summary>
     /// <remarks>
-    /// The actor is stopped when its node no longer leads. A process that was paused can still run the old actor for a moment, so send the fencing
-    /// token to all systems that the actor writes to. The proxy keeps at most 1000 messages while there is no singleton.
+    /// The actor is stopped when its node loses leadership. A process that resumes after a pause may briefly keep running the old actor,
+    /// so send the fencing token to every system that the actor writes to. The proxy buffers up to 1000 messages while no singleton
+    /// is running.
     /// </remarks>
     /// <typeparam name="TKey">The key of the proxy in the actor registry.</typeparam>
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the singleton, unique in the actor system.</param>
     /// <param name="props">
-    /// Creates the props for each start. The last argument is the fencing token, which is higher for each later singleton.
+    /// Creates the props each time the singleton starts. The last argument is the fencing token, which increases with each new leader.
     /// </param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorumSingleton<TKey>(
@@ -87,7 +92,7 @@ public static class QuorumHostingExtensions
             registry.Register<TKey>(QuorumSingleton.Start(system, name, token => props(system, registry, resolver, token))));
     }
 
-    /// <summary>Adds a health check that the node can serve requests: it reaches a leader and has applied the log up to this moment.</summary>
+    /// <summary>Adds a health check that passes while the node can reach a leader and has caught up with the log.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="failureStatus">The status while the node cannot serve requests; null for <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">The tags of the check; null for <c>akka</c>, <c>quorum</c> and <c>ready</c>.</param>
@@ -96,12 +101,16 @@ public static class QuorumHostingExtensions
         this AkkaConfigurationBuilder builder, HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.WithHealthCheck("quorum", new QuorumHealthCheck(static node => new NodeHealthCheck(node)), failureStatus, tags ?? ["akka", "quorum", "ready"]);
+        return builder.WithHealthCheck(
+            "quorum",
+            new QuorumHealthCheck(static node => new NodeHealthCheck(node)),
+            failureStatus,
+            tags ?? ["akka", "quorum", "ready"]);
     }
 
     /// <summary>
-    /// Adds a health check that the node is the leader, for example for a load balancer that sends requests only there. It fails on all other nodes,
-    /// so give it a page of its own.
+    /// Adds a health check that passes only on the leader, for example to make a load balancer route requests to the leader.
+    /// Expose it on a separate endpoint, because it fails on all other nodes.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="failureStatus">The status on the other nodes; null for <see cref="HealthStatus.Unhealthy"/>.</param>
@@ -111,7 +120,11 @@ public static class QuorumHostingExtensions
         this AkkaConfigurationBuilder builder, HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.WithHealthCheck("quorum-leader", new QuorumHealthCheck(static node => new LeaderHealthCheck(node)), failureStatus, tags ?? ["akka", "quorum", "leader"]);
+        return builder.WithHealthCheck(
+            "quorum-leader",
+            new QuorumHealthCheck(static node => new LeaderHealthCheck(node)),
+            failureStatus,
+            tags ?? ["akka", "quorum", "leader"]);
     }
 
     private static AkkaConfigurationBuilder WithNode(this AkkaConfigurationBuilder builder, QuorumSetup setup)

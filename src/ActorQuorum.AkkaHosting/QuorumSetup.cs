@@ -22,7 +22,9 @@ public sealed class QuorumSetup : Setup
         _findNode = _ => node;
     }
 
-    /// <summary>Creates the setup for a program without a node. It can use leases, but no quorum singletons and no health checks.</summary>
+    /// <summary>
+    /// Creates the setup for a program without an embedded node. Leases are supported, but quorum singletons and health checks are not.
+    /// </summary>
     /// <param name="store">The store of a <c>QuorumClient</c>. Dispose the client after the actor system has terminated.</param>
     public QuorumSetup(QuorumStore store)
     {
@@ -37,17 +39,15 @@ public sealed class QuorumSetup : Setup
         DependencyResolver.For(system).Resolver.GetService<QuorumNode>()
         ?? throw new InvalidOperationException("There is no quorum node: call services.AddActorQuorum(...) before services.AddAkka(...)."));
 
-    /// <summary>Returns the store for the leases of an actor system.</summary>
-    /// <exception cref="InvalidOperationException">The system has no quorum.</exception>
     internal static QuorumStore StoreOf(ActorSystem system) => Of(system)._store ?? NodeOf(system).Store;
 
-    /// <summary>Returns the node of an actor system.</summary>
-    /// <exception cref="InvalidOperationException">The system has none.</exception>
     internal static QuorumNode NodeOf(ActorSystem system) => Of(system)._findNode?.Invoke(system)
-        ?? throw new InvalidOperationException($"The actor system '{system.Name}' uses a client of the quorum, but this feature needs a node in the same process.");
+        ?? throw new InvalidOperationException(
+            $"The actor system '{system.Name}' uses a QuorumClient, but this feature needs a node in the same process.");
 
     private static QuorumSetup Of(ActorSystem system) => system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
         ? setup
         : throw new InvalidOperationException(
-            $"The actor system '{system.Name}' has no quorum: call WithQuorum() in AddAkka(...), or pass a QuorumSetup to ActorSystem.Create.");
+            $"The actor system '{system.Name}' has no quorum: "
+            + "call WithQuorum() in AddAkka(...), or pass a QuorumSetup to ActorSystem.Create.");
 }

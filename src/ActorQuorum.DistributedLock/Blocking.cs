@@ -1,8 +1,7 @@
 namespace ActorQuorum.DistributedLock;
 
-/// <summary>Waits for asynchronous work.</summary>
 internal static class Blocking
 {
-    /// <summary>Runs work on the thread pool, so that it never needs the blocked thread or its synchronization context.</summary>
+    /// <summary>Runs work on the thread pool and waits for it, which avoids a deadlock on the caller's synchronization context.</summary>
     public static T Run<T>(Func<Task<T>> work) => Task.Run(work).GetAwaiter().GetResult();
 }

@@ -3,7 +3,7 @@ using Medallion.Threading;
 
 namespace ActorQuorum.DistributedLock;
 
-/// <summary>A lock that this process can acquire. Only one process of all clients of the cluster holds it at a time.</summary>
+/// <summary>A distributed lock that at most one client of the cluster can hold at a time.</summary>
 public sealed class QuorumDistributedLock : IDistributedLock
 {
     private readonly QuorumLocks _locks;
@@ -13,22 +13,24 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <summary>The name of the lock.</summary>
     public string Name { get; }
 
-    /// <summary>Acquires the lock. Waits until it is free.</summary>
-    /// <param name="timeout">How long to wait while others hold the lock; null for any time.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <summary>Waits until the lock is free, and acquires it.</summary>
+    /// <param name="timeout">How long to wait for the lock, or null to wait indefinitely.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The handle. Dispose it to release the lock.</returns>
-    /// <exception cref="TimeoutException">Others held the lock for the whole time.</exception>
+    /// <exception cref="TimeoutException">The lock did not become free within the timeout.</exception>
     /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
-    public async ValueTask<QuorumDistributedLockHandle> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+    public async ValueTask<QuorumDistributedLockHandle> AcquireAsync(
+        TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
-            ?? throw new TimeoutException($"Others held the lock {Name} for {timeout}.");
+            ?? throw new TimeoutException($"The lock {Name} did not become free within {timeout}.");
 
-    /// <summary>Acquires the lock if it is free, or becomes free in time.</summary>
-    /// <param name="timeout">How long to wait while others hold the lock.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    /// <returns>The handle, or null if others hold the lock. Dispose it to release the lock.</returns>
+    /// <summary>Acquires the lock if it is free or becomes free within the timeout.</summary>
+    /// <param name="timeout">How long to wait for the lock.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>A handle that releases the lock when disposed, or null if the lock did not become free.</returns>
     /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
-    public async ValueTask<QuorumDistributedLockHandle?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
+    public async ValueTask<QuorumDistributedLockHandle?> TryAcquireAsync(
+        TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         await _locks.TryAcquireAsync(Name, timeout, cancellationToken).ConfigureAwait(false) is { } held ? new(held) : null;
 
     /// <summary>The same as <see cref="AcquireAsync"/>, but blocks the thread.</summary>
@@ -41,13 +43,17 @@ public sealed class QuorumDistributedLock : IDistributedLock
     public QuorumDistributedLockHandle? TryAcquire(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Blocking.Run(() => TryAcquireAsync(timeout, cancellationToken).AsTask());
 
-    IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) => Acquire(timeout, cancellationToken);
+    IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        Acquire(timeout, cancellationToken);
 
-    IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) => TryAcquire(timeout, cancellationToken);
+    IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        TryAcquire(timeout, cancellationToken);
 
-    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
+        TimeSpan? timeout, CancellationToken cancellationToken) =>
         await AcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
 
-    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
+        TimeSpan timeout, CancellationToken cancellationToken) =>
         await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
 }

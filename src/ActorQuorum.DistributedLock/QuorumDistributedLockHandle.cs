@@ -16,7 +16,7 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
     /// <inheritdoc cref="QuorumLock.Lost"/>
     public CancellationToken HandleLostToken => _held.Lost;
 
-    /// <summary>Releases the lock, and blocks the thread until that is done.</summary>
+    /// <summary>Releases the lock synchronously.</summary>
     public void Dispose() => Blocking.Run(async () =>
     {
         await _held.DisposeAsync().ConfigureAwait(false);

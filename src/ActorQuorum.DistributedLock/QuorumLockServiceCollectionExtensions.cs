@@ -11,15 +11,16 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class QuorumLockServiceCollectionExtensions
 {
     /// <summary>Adds <see cref="QuorumLocks"/> and <see cref="IDistributedLockProvider"/> as singletons.</summary>
-    /// <param name="services">The program's services.</param>
-    /// <param name="store">Returns the store of the cluster; null for the store of the node that <c>AddActorQuorum</c> has added.</param>
-    /// <param name="options">The settings of the locks, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
+    /// <param name="services">The service collection.</param>
+    /// <param name="store">A factory for the cluster's store, or null to use the node registered by <c>AddActorQuorum</c>.</param>
+    /// <param name="options">The lock settings, or null for the defaults.</param>
+    /// <returns>The same service collection.</returns>
     public static IServiceCollection AddQuorumLocks(
         this IServiceCollection services, Func<IServiceProvider, QuorumStore>? store = null, QuorumLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddSingleton(provider => new QuorumLocks(store?.Invoke(provider) ?? new(provider.GetRequiredService<IQuorumNode>()), options));
+        services.TryAddSingleton(
+            provider => new QuorumLocks(store?.Invoke(provider) ?? new(provider.GetRequiredService<IQuorumNode>()), options));
         services.TryAddSingleton<IDistributedLockProvider, QuorumDistributedLockProvider>();
         return services;
     }

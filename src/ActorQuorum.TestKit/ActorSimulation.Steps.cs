@@ -18,7 +18,7 @@ public sealed partial class ActorSimulation
 
     internal void Forget(string system) => _waiting.RemoveAll(mailbox => AkkaInternals.PathOf(mailbox)?.Address.System == system);
 
-    /// <summary>Whether a mailbox or a timer may be scheduled: only by the thread of the simulation.</summary>
+    /// <summary>Returns whether a mailbox or timer may be scheduled. Only the simulation's thread may schedule work.</summary>
     internal bool Accepts(IRunnable? work)
     {
         if (Environment.CurrentManagedThreadId == _thread) return true;
@@ -31,7 +31,7 @@ public sealed partial class ActorSimulation
     {
         _served = work as Mailbox;
 
-        // Akka numbers its own actors per process, not per system, so their names cannot be compared.
+        // Akka numbers its system actors per process, not per actor system, so their names differ from run to run.
         if (AkkaInternals.PathOf(work)?.ToString() is not { } path || path.Contains("/system/", StringComparison.Ordinal)) return;
         Core.Trace.Mix((ulong)Now.Ticks);
         foreach (var letter in path) Core.Trace.Mix(letter);

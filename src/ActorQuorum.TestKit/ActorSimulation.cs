@@ -7,8 +7,9 @@ using Akka.Configuration;
 namespace ActorQuorum.TestKit;
 
 /// <summary>
-/// Runs ordinary Akka.NET actor systems in one thread and in virtual time. The systems can crash and pause, and the network can fail. A
-/// seed determines the order of the actors' turns and the behavior of the network, so the same seed always gives the same run.
+/// Runs ordinary Akka.NET actor systems on a single thread in virtual time. The systems can crash and pause, and the network can
+/// fail. A seed determines the order of the actors' turns and the behavior of the network, so the same seed always produces the
+/// same run.
 /// </summary>
 public sealed partial class ActorSimulation
 {
@@ -30,7 +31,7 @@ public sealed partial class ActorSimulation
     /// <summary>The seed of this run.</summary>
     public long Seed { get; }
 
-    /// <summary>Random numbers from the seed, for the test and for its actors.</summary>
+    /// <summary>A seeded random number generator for the test and its actors.</summary>
     public Random Random { get; }
 
     /// <summary>The virtual time since the start.</summary>
@@ -44,7 +45,7 @@ public sealed partial class ActorSimulation
     /// <summary>A hash of all events so far. Two runs with the same hash were identical.</summary>
     public ulong TraceHash => Core.Trace.Hash;
 
-    /// <summary>Receives a line for each event, or null.</summary>
+    /// <summary>The writer that receives one line per event, or null to disable tracing.</summary>
     public TextWriter? Trace
     {
         get => Core.Trace.Writer;
@@ -52,8 +53,8 @@ public sealed partial class ActorSimulation
     }
 
     /// <summary>
-    /// Whether messages between systems are serialized by Akka, as in production. This finds types that cannot be serialized. Without it, a
-    /// reference inside a message bypasses the simulated network.
+    /// Whether Akka serializes messages between systems, as it does in production. This detects types that cannot be serialized.
+    /// Without serialization, an actor reference inside a message bypasses the simulated network.
     /// </summary>
     public bool SerializeMessages
     {
@@ -61,14 +62,14 @@ public sealed partial class ActorSimulation
         set => Network.SerializesMessages = value;
     }
 
-    /// <summary>The longest latency of a message between two systems; 2 ms by default.</summary>
+    /// <summary>The maximum latency of a message between two systems; 2 ms by default.</summary>
     public TimeSpan MaxLatency
     {
         get => Network.Links.MaxLatency;
         set => Network.Links.MaxLatency = value;
     }
 
-    /// <summary>How many of 1000 messages between systems are lost; zero by default.</summary>
+    /// <summary>The number of messages between systems that are lost, per thousand; zero by default.</summary>
     public int LostPerThousand
     {
         get => Network.Links.LostPerThousand;
@@ -82,7 +83,7 @@ public sealed partial class ActorSimulation
     /// <summary>Runs a test with the seeds from 1 to <paramref name="seeds"/>, each in its own simulation, until one fails.</summary>
     /// <param name="seeds">The number of seeds.</param>
     /// <param name="test">The test.</param>
-    /// <exception cref="SimulationFailedException">The test failed. The exception names the seed.</exception>
+    /// <exception cref="SimulationFailedException">The test failed. The exception contains the seed.</exception>
     public static void TrySeeds(int seeds, Action<ActorSimulation> test)
     {
         for (var seed = 1; seed <= seeds; seed++) Replay(seed, test);
@@ -90,8 +91,8 @@ public sealed partial class ActorSimulation
 
     /// <summary>Runs a test with one seed.</summary>
     /// <param name="seed">The seed, for example from an exception.</param>
-    /// <param name="test">The test.</param>
-    /// <param name="trace">Receives a line for each event, or null.</param>
+    /// <param name="test">The test to run.</param>
+    /// <param name="trace">The writer that receives one line per event, or null to disable tracing.</param>
     /// <exception cref="SimulationFailedException">The test failed.</exception>
     public static void Replay(long seed, Action<ActorSimulation> test, TextWriter? trace = null)
     {
@@ -108,10 +109,11 @@ public sealed partial class ActorSimulation
     }
 
     /// <summary>Starts an actor system.</summary>
-    /// <param name="name">Its name: letters, digits and dashes.</param>
-    /// <param name="start">Creates its first actors, now and after each restart.</param>
-    /// <param name="config">Akka settings, such as serializers. The simulator replaces the settings for threads, time, logging and
-    /// remoting.</param>
+    /// <param name="name">The system's name: letters, digits and dashes.</param>
+    /// <param name="start">Creates the system's initial actors, now and after each restart.</param>
+    /// <param name="config">
+    /// Akka settings, such as serializers. The simulator overrides the settings for threads, time, logging and remoting.
+    /// </param>
     /// <returns>The system. You can crash, restart or pause it.</returns>
     public SimulatedSystem Start(string name, Action<ActorSystem> start, Config? config = null)
     {
@@ -123,9 +125,9 @@ public sealed partial class ActorSimulation
     }
 
     /// <summary>Returns a reference to an actor. It stays valid when the system restarts, and works from every system.</summary>
-    /// <param name="system">The name of its system, which need not be running yet.</param>
+    /// <param name="system">The name of the actor's system, which need not be running yet.</param>
     /// <param name="path">The actor's path, such as <c>/user/counter</c>.</param>
-    /// <returns>The reference. Messages from other systems use the simulated network, and messages from the test arrive at once.</returns>
+    /// <returns>The reference. Messages from other systems use the simulated network; those from the test are not delayed.</returns>
     public IActorRef Find(string system, string path)
     {
         if (ActorPath.TryParse($"akka://{system}{path}", out var parsed) && path is ['/', ..])
@@ -133,13 +135,13 @@ public sealed partial class ActorSimulation
         throw new ArgumentException($"{path} is not the path of an actor, such as /user/counter", nameof(path));
     }
 
-    /// <summary>Sends a question to an actor and runs the simulation until the answer arrives.</summary>
-    /// <typeparam name="T">The type of the answer.</typeparam>
+    /// <summary>Sends a message to an actor and runs the simulation until the reply arrives.</summary>
+    /// <typeparam name="T">The type of the reply.</typeparam>
     /// <param name="actor">The actor.</param>
-    /// <param name="question">The message. The actor answers to its <c>Sender</c>.</param>
+    /// <param name="question">The message. The actor replies to its <c>Sender</c>.</param>
     /// <param name="within">The timeout in virtual time; one minute by default.</param>
-    /// <returns>The answer.</returns>
-    /// <exception cref="SimulationFailedException">There was no answer, or one of another type.</exception>
+    /// <returns>The reply.</returns>
+    /// <exception cref="SimulationFailedException">No reply arrived in time, or the reply has a different type.</exception>
     public T Ask<T>(IActorRef actor, object question, TimeSpan? within = null)
     {
         ArgumentNullException.ThrowIfNull(question);
@@ -166,7 +168,7 @@ public sealed partial class ActorSimulation
         }
     }
 
-    /// <summary>Ends all partitions, losses and long latencies.</summary>
+    /// <summary>Removes all partitions, stops message loss and restores the default latency.</summary>
     public void Heal()
     {
         Note("the network heals");
@@ -175,28 +177,28 @@ public sealed partial class ActorSimulation
 
     /// <summary>Checks a condition after each step from now on.</summary>
     /// <param name="condition">The condition. It can read data that the test shares with its actors.</param>
-    /// <param name="text">The name in the exception; the source text by default.</param>
+    /// <param name="text">Describes the condition in the exception message; defaults to its source text.</param>
     public void Always(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
         _invariants.Add((condition, text));
 
     /// <summary>Runs the systems for some virtual time.</summary>
     /// <param name="duration">The virtual time to run.</param>
-    /// <exception cref="SimulationFailedException">A condition of <see cref="Always"/> failed, or an actor used real time.</exception>
+    /// <exception cref="SimulationFailedException">An <see cref="Always"/> condition failed, or an actor used real time.</exception>
     public void RunFor(TimeSpan duration) => Run(static () => false, duration);
 
     /// <summary>Runs the systems until a condition is true.</summary>
     /// <param name="condition">The condition.</param>
     /// <param name="within">The timeout in virtual time; one minute by default.</param>
-    /// <param name="text">The name in the exception; the source text by default.</param>
+    /// <param name="text">Describes the condition in the exception message; defaults to its source text.</param>
     /// <exception cref="SimulationFailedException">
-    /// The time is over, a condition of <see cref="Always"/> failed, or an actor used real time.
+    /// The timeout expired, an <see cref="Always"/> condition failed, or an actor used real time.
     /// </exception>
     public void RunUntil(Func<bool> condition, TimeSpan? within = null, [CallerArgumentExpression(nameof(condition))] string text = "")
     {
         var timeout = within ?? s_timeout;
         if (Run(condition, timeout)) return;
 
-        // If an actor waits for a real task, the task's thread will probably report this soon.
+        // An actor may be waiting for a real task. Give that task time to finish, because it then triggers a more helpful error.
         SpinWait.SpinUntil(() => _error is not null, s_grace);
         ThrowError();
         throw Failure(FormattableString.Invariant($"did not happen within {timeout.TotalSeconds} s: {text}"));

@@ -4,8 +4,8 @@ namespace ActorQuorum.TestKit;
 public sealed class GuaranteeViolationException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="guarantee">The name of the guarantee, which is also the class of the invariant.</param>
-    /// <param name="message">The details, with the nodes and numbers.</param>
+    /// <param name="guarantee">The name of the guarantee. For an invariant, this is its class name.</param>
+    /// <param name="message">The details of the violation.</param>
     public GuaranteeViolationException(string guarantee, string message)
         : base($"{guarantee}: {message}") => Guarantee = guarantee;
 

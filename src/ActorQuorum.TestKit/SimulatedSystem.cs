@@ -32,7 +32,7 @@ public sealed class SimulatedSystem
         _clock = new(simulation.Core);
     }
 
-    /// <summary>Its name, which is also the name of its <see cref="ActorSystem"/>.</summary>
+    /// <summary>The name of the <see cref="ActorSystem"/>.</summary>
     public string Name { get; }
 
     /// <summary>Whether the system is running.</summary>
@@ -45,7 +45,7 @@ public sealed class SimulatedSystem
     /// <returns>The reference.</returns>
     public IActorRef Find(string path) => _simulation.Find(Name, path);
 
-    /// <summary>Ends the system at once, like <c>kill -9</c>. Its actors, its timers and the messages on the way to it are lost.</summary>
+    /// <summary>Terminates the system, like <c>kill -9</c>. Its actors, its timers and messages in transit to it are lost.</summary>
     public void Crash()
     {
         if (!IsRunning) return;
@@ -61,12 +61,12 @@ public sealed class SimulatedSystem
         Start();
     }
 
-    /// <summary>Stops all threads of the system for some time, like a long garbage collection. Messages and timers wait.</summary>
-    /// <param name="duration">The virtual time.</param>
+    /// <summary>Suspends the system, like a long garbage collection. Messages and timers are deferred until it resumes.</summary>
+    /// <param name="duration">The length of the pause in virtual time.</param>
     /// <exception cref="InvalidOperationException">The system is not running.</exception>
     public void Pause(TimeSpan duration)
     {
-        if (!IsRunning) throw new InvalidOperationException($"{Name} cannot be paused: it does not run");
+        if (!IsRunning) throw new InvalidOperationException($"{Name} cannot be paused: it is not running");
         _simulation.Note(FormattableString.Invariant($"{Name} pauses for {duration.TotalMilliseconds} ms"));
         Process!.Pause(duration);
     }

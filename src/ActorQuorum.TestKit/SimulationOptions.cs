@@ -15,13 +15,13 @@ internal sealed record SimulationOptions
 
     public ImmutableArray<FaultKind> Faults { get; init; } = Nemesis.All;
 
-    /// <summary>The number of operations that all clients together start per virtual second.</summary>
+    /// <summary>The number of operations started per virtual second, across all clients.</summary>
     public int OperationsPerSecond { get; init; } = 100;
 
     /// <summary>Whether the history is sometimes compacted. This changes the result of a seed, so recorded seeds run without it.</summary>
     public bool Compacts { get; init; }
 
-    /// <summary>Whether two thirds of the seeds leave the compaction to the cluster. The seed determines how much history stays.</summary>
+    /// <summary>Whether two thirds of the seeds use automatic compaction. The seed determines how much history is retained.</summary>
     public bool CompactsItself { get; init; }
 
     /// <summary>Whether nodes take snapshots. The seed determines how often, and some transfers are damaged or interrupted.</summary>
@@ -33,7 +33,7 @@ internal sealed record SimulationOptions
     /// </summary>
     public bool Changes { get; init; }
 
-    /// <summary>Whether some clients hold keys with leases, and others take turns at a lock.</summary>
+    /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 
     /// <summary>Receives every event as text; null for none.</summary>

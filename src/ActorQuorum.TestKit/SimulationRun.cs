@@ -10,9 +10,9 @@ using ActorQuorum.TestKit.Linearizability.Models;
 namespace ActorQuorum.TestKit;
 
 /// <summary>
-/// A run of a simulated cluster. First there are clients and faults, and all invariants are checked at every step (safety). Then the faults
-/// end. A leader must be elected, every request must end, and all nodes must agree within a limited time (liveness). Finally the history of
-/// the clients must be linearizable.
+/// A run of a simulated cluster, in three phases. First, clients run while faults are injected, and all invariants are checked at
+/// every step (safety). Then the faults stop, and within a time limit a leader must be elected, every request must complete and
+/// all nodes must converge (liveness). Finally, the clients' history must be linearizable.
 /// </summary>
 internal sealed class SimulationRun
 {
@@ -27,7 +27,7 @@ internal sealed class SimulationRun
     private const long MinCatchUpRateBytes = 8 << 10;
     private const int CatchUpRateDoublings = 8;
 
-    // A member that is far behind gets the log at a random rate, which can be as low as 8 KiB per second.
+    // This is generous because the random catch-up rate of a lagging member can be as low as 8 KiB per second.
     private const double SettleSeconds = 90;
     private const int RevisionsKept = 10;
     private const int Watchers = 4;
@@ -63,10 +63,14 @@ internal sealed class SimulationRun
         var limits = RandomLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSnapshots(options.Seed) : null;
         _compaction = options.CompactsItself ? RandomCompaction(options.Seed) : null;
-        TimeSpan? checkInterval = AllowedFaults.Contains(FaultKind.FlipBit) ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval) : null;
+        TimeSpan? checkInterval = AllowedFaults.Contains(FaultKind.FlipBit)
+            ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
+            : null;
         Cluster = new(options.Nodes, options.Seed, node => limits(node with
         {
-            Snapshot = snapshots ?? node.Snapshot, Compaction = _compaction ?? node.Compaction, Log = node.Log with { CheckInterval = checkInterval },
+            Snapshot = snapshots ?? node.Snapshot,
+            Compaction = _compaction ?? node.Compaction,
+            Log = node.Log with { CheckInterval = checkInterval },
         }));
         Cluster.WriteTraceTo(options.Trace);
     }
@@ -79,19 +83,18 @@ internal sealed class SimulationRun
     /// <summary>The faults that this seed has not disabled. Empty before the run.</summary>
     public ImmutableArray<FaultKind> Faults { get; private set; } = [];
 
-    /// <summary>The result of the linearizability check, or null before it. It can draw a picture of the problem.</summary>
+    /// <summary>The result of the linearizability check, or null if the check has not run yet.</summary>
     public LinearizabilityResult? Linearizability { get; private set; }
 
     /// <summary>
-    /// A damaged leader can give its state to new members, which then outvote the others. A damaged node that goes solo has nobody to
-    /// compare its state with. So no bits flip in such runs.
+    /// Excludes bit flips from runs with membership changes or solo nodes. A damaged leader could pass its state to new members,
+    /// which would then outvote the intact members. A solo node has no peers to compare its state with.
     /// </summary>
     private ImmutableArray<FaultKind> AllowedFaults =>
         _options.Changes || _options.Faults.Contains(FaultKind.Solo) ? _options.Faults.Remove(FaultKind.FlipBit) : _options.Faults;
 
     /// <summary>Runs the whole simulation.</summary>
-    /// <param name="cancellationToken">Ends the check of the history. A recorder can end the steps before it.</param>
-    /// <returns>The result.</returns>
+    /// <param name="cancellationToken">Cancels the linearizability check. Only a recorder can cancel the earlier phases.</param>
     /// <exception cref="GuaranteeViolationException">The cluster violated a guarantee.</exception>
     public SimulationReport Execute(CancellationToken cancellationToken = default)
     {
@@ -120,9 +123,9 @@ internal sealed class SimulationRun
     }
 
     /// <summary>
-    /// Chooses limits at random. Half of the seeds send and apply old entries in many small parts, because with the defaults one message
-    /// would be enough in such a short run. Segments are so small that most runs need several, and the catch-up rate is so low that it
-    /// matters.
+    /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
+    /// message would hold the whole log of such a short run. Segments are small enough that most runs need several, and the
+    /// catch-up rate is low enough to throttle followers.
     /// </summary>
     private static Func<NodeOptions, NodeOptions> RandomLimits(ulong seed)
     {
@@ -137,12 +140,15 @@ internal sealed class SimulationRun
         var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);
         var window = 1 + (int)random.Below(MaxSmallWindow);
         var applies = 1 + (int)random.Below(MaxSmallWindow);
-        return node => WithSegments(node) with { Limits = node.Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applies } };
+        return node => WithSegments(node) with
+        {
+            Limits = node.Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applies },
+        };
     }
 
     /// <summary>
-    /// Chooses snapshot settings at random. Snapshots are frequent. Often so few entries are kept that a short absence requires a snapshot,
-    /// and sometimes so few that the node then needs another one.
+    /// Chooses random settings that make snapshots frequent. Often so few entries are retained that a node needs a snapshot after
+    /// a short outage. Sometimes the log moves on during the transfer, so that the node needs a second snapshot.
     /// </summary>
     private static SnapshotOptions RandomSnapshots(ulong seed)
     {
@@ -158,7 +164,7 @@ internal sealed class SimulationRun
         };
     }
 
-    /// <summary>Chooses at random what the cluster compacts by itself. Null: the clients compact.</summary>
+    /// <summary>Chooses random settings for automatic compaction, or null to leave compaction to the clients.</summary>
     private static CompactionOptions? RandomCompaction(ulong seed)
     {
         var random = new SplitMix64(seed ^ 0xC03F_AC70);
@@ -179,7 +185,7 @@ internal sealed class SimulationRun
             _holders[^1].Start();
         }
 
-        // A source of their own, so that they do not change the choices of the others.
+        // The lock clients have their own random stream, so that they do not affect the choices of the lease holders.
         var turns = new SplitMix64(_options.Seed ^ 0x10C4_5000);
         for (var number = 1; number <= LockClients; number++)
         {
@@ -205,7 +211,7 @@ internal sealed class SimulationRun
         Cluster.Network.SnapshotCutPerThousand = (int)random.Below(MaxSnapshotCuts);
         Cluster.Network.DamagedPerThousand = (int)random.Below(MaxDamaged);
 
-        // Each error costs a whole snapshot, so half of the seeds have none.
+        // Each misread chunk wastes a whole snapshot transfer, so half of the seeds have none.
         Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisread);
     }
 
@@ -231,8 +237,10 @@ internal sealed class SimulationRun
             foreach (var client in _clients) client.IsStopped = true;
             foreach (var holder in _holders) holder.IsStopped = true;
             Cluster.RunUntil(
-                () => _clients.TrueForAll(client => !client.IsBusy) && _holders.TrueForAll(holder => !holder.IsBusy), "every request has ended", SettleSeconds);
-            if (_options.Leases) Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
+                () => _clients.TrueForAll(client => !client.IsBusy) && _holders.TrueForAll(holder => !holder.IsBusy),
+                "every request has ended", SettleSeconds);
+            if (_options.Leases)
+                Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", SettleSeconds);
@@ -250,13 +258,18 @@ internal sealed class SimulationRun
             throw new GuaranteeViolationException("Liveness", late.Message);
         }
 
-        if (Cluster.Members.SelectMany(node => node.Content.Keys).FirstOrDefault(key => key.StartsWith(SimulatedLeaseHolder.KeyPrefix, StringComparison.Ordinal)) is { } left)
+        var keys = Cluster.Members.SelectMany(node => node.Content.Keys);
+        if (keys.FirstOrDefault(key => key.StartsWith(SimulatedLeaseHolder.KeyPrefix, StringComparison.Ordinal)) is { } left)
             throw new GuaranteeViolationException("LeaseTakesItsKeys", $"the key '{left}' exists, but no lease does");
-        var contents = Cluster.Members.Select(node => string.Join(' ', node.Content.OrderBy(pair => pair.Key, StringComparer.Ordinal))).Distinct().ToArray();
+        var contents = Cluster.Members
+            .Select(node => string.Join(' ', node.Content.OrderBy(pair => pair.Key, StringComparer.Ordinal)))
+            .Distinct().ToArray();
         if (contents.Length > 1) throw new GuaranteeViolationException("SameState", string.Join("\n", contents));
 
         // Also compare the revisions and the remaining history.
-        var digests = Cluster.Members.Select(node => $"{node.Digest} at {node.Revision}, compacted {node.CompactedRevision}").Distinct().ToArray();
+        var digests = Cluster.Members
+            .Select(node => $"{node.Digest} at {node.Revision}, compacted {node.CompactedRevision}")
+            .Distinct().ToArray();
         if (digests.Length > 1) throw new GuaranteeViolationException("SameState", string.Join("\n", digests));
     }
 }

@@ -4,8 +4,8 @@ using PublicApiGenerator;
 namespace ActorQuorum.Api.Tests;
 
 /// <summary>
-/// Compares the public API of each package with the file <c>PACKAGE.verified.txt</c>. After an intended change, replace that file with the new
-/// <c>PACKAGE.received.txt</c>.
+/// Compares the public API of each package with <c>PACKAGE.verified.txt</c>. After an intentional change, replace that file with
+/// the new <c>PACKAGE.received.txt</c>.
 /// </summary>
 [Trait("Issue", "16.1")]
 public sealed class PublicApiTests

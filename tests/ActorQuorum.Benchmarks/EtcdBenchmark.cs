@@ -10,16 +10,20 @@ internal static class EtcdBenchmark
     private const int ValueBytes = 100;
     private const int Keys = 10_000;
 
-    // The runtime needs some seconds under load to optimize the code.
+    // The runtime needs a few seconds under load to optimize the code.
     private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(6);
 
-    private static readonly (string Kind, int Clients)[] Loads = [("put", 1), ("put", 64), ("put", 256), ("get", 1), ("get", 64), ("get", 256)];
+    private static readonly (string Kind, int Clients)[] Loads =
+        [("put", 1), ("put", 64), ("put", 256), ("get", 1), ("get", 64), ("get", 256)];
 
     public static async Task RunAsync(int rounds, string? only = null)
     {
-        Report.Line($"etcd and ActorQuorum, three processes each, in alternating rounds; {ValueBytes}-byte values, {rounds} rounds of {Duration.TotalSeconds} s after {Warmup.TotalSeconds} s of warming up; medians, each round in brackets");
-        Report.Line($"| load | clients | etcd /s | ActorQuorum /s | ratio of each round | median ratio | etcd p99 ms | ActorQuorum p99 ms |");
+        Report.Line(
+            $"etcd and ActorQuorum, three processes each, in alternating rounds; {ValueBytes}-byte values, ",
+            $"{rounds} rounds of {Duration.TotalSeconds} s after a {Warmup.TotalSeconds} s warm-up; medians, each round in parentheses");
+        Report.Line(
+            $"| load | clients | etcd /s | ActorQuorum /s | ratio of each round | median ratio | etcd p99 ms | ActorQuorum p99 ms |");
         Report.Line($"| --- | --- | --- | --- | --- | --- | --- | --- |");
         foreach (var (kind, clients) in Loads.Where(load => only is null || load.Kind == only))
         {
@@ -31,7 +35,9 @@ internal static class EtcdBenchmark
             }
 
             double[] ratios = [.. etcd.Zip(own, (theirs, ours) => Rate(ours) / Rate(theirs))];
-            Report.Line($"| {kind} | {clients} | {Rates(etcd)} | {Rates(own)} | {Report.Join(ratios, "0.00")} | {Report.Median(ratios):0.00} | {Tails(etcd)} | {Tails(own)} |");
+            Report.Line(
+                $"| {kind} | {clients} | {Rates(etcd)} | {Rates(own)} | ",
+                $"{Report.Join(ratios, "0.00")} | {Report.Median(ratios):0.00} | {Tails(etcd)} | {Tails(own)} |");
         }
     }
 
@@ -56,14 +62,16 @@ internal static class EtcdBenchmark
                     IsSerializable = false,
                 },
                 new(TextWriter.Null, isShown: false)).RunAsync(default);
-            if (result.Counts.Errors > 0) Report.Line($"{cluster.Name}: {result.Counts.Errors} errors, first {result.Counts.Reasons[0].Key}");
+            if (result.Counts.Errors > 0)
+                Report.Line($"{cluster.Name}: {result.Counts.Errors} errors, first {result.Counts.Reasons[0].Key}");
             return result;
         }
     }
 
     private static double Rate(LoadResult result) => result.Counts.All().Count / result.Elapsed.TotalSeconds;
 
-    private static string Rates(List<LoadResult> results) => $"{Report.Join([Report.Median(results.Select(Rate))], "0")} ({Report.Join(results.Select(Rate), "0")})";
+    private static string Rates(List<LoadResult> results) =>
+        $"{Report.Join([Report.Median(results.Select(Rate))], "0")} ({Report.Join(results.Select(Rate), "0")})";
 
     private static string Tails(List<LoadResult> results)
     {

@@ -33,7 +33,8 @@ internal static class FailoverBenchmark
         }
 
         Report.Line(
-            $"failover, {kills} kills of the leader: median {Report.Median(seconds):0.000} s, p95 {Report.Percentile(seconds, 0.95):0.000} s, max {seconds.Max():0.000} s");
+            $"failover, {kills} kills of the leader: median {Report.Median(seconds):0.000} s, ",
+            $"p95 {Report.Percentile(seconds, 0.95):0.000} s, max {seconds.Max():0.000} s");
     }
 
     private static async Task<double> UntilWrittenAsync(Endpoint[] others)
@@ -42,7 +43,7 @@ internal static class FailoverBenchmark
         for (var attempt = 0; ; attempt++)
         {
             if (await SucceedsAsync(others[attempt % others.Length], Timeout)) return Stopwatch.GetElapsedTime(began).TotalSeconds;
-            if (Stopwatch.GetElapsedTime(began) > Timeout * 3) throw new TimeoutException("no more writes succeed");
+            if (Stopwatch.GetElapsedTime(began) > Timeout * 3) throw new TimeoutException("no write succeeded after the kill");
         }
     }
 

@@ -24,16 +24,25 @@ internal static class InProcessBenchmark
             var rounds = new List<(double Rate, double P50, double P99, double AllocatedBytes)>();
             for (var round = 0; round < Rounds; round++) rounds.Add(await MeasureAsync(callers));
             Report.Line(
-                $"in process, {callers} callers: median {Report.Median(rounds.Select(round => round.Rate)):0} puts a second ({Report.Join(rounds.Select(round => round.Rate), "0")}), p50 {Report.Median(rounds.Select(round => round.P50)):0.00} ms, p99 {Report.Median(rounds.Select(round => round.P99)):0.00} ms, {Report.Median(rounds.Select(round => round.AllocatedBytes)):0} bytes allocated a put on all three");
+                $"in process, {callers} callers: median {Report.Median(rounds.Select(round => round.Rate)):0} puts/s ",
+                $"({Report.Join(rounds.Select(round => round.Rate), "0")}), ",
+                $"p50 {Report.Median(rounds.Select(round => round.P50)):0.00} ms, ",
+                $"p99 {Report.Median(rounds.Select(round => round.P99)):0.00} ms, ",
+                $"{Report.Median(rounds.Select(round => round.AllocatedBytes)):0} bytes allocated per put on all three nodes");
         }
     }
 
-    /// <summary>Starts three nodes, and waits until one of them leads.</summary>
+    /// <summary>Starts three nodes, and waits until one of them is the leader.</summary>
     public static async Task<QuorumNode[]> StartAsync(Workspace files)
     {
-        MemberOptions[] members = [.. Enumerable.Range(1, 3).Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}"))];
+        MemberOptions[] members =
+        [
+            .. Enumerable.Range(1, 3)
+                .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}")),
+        ];
         var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(
-            new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members }, NullLoggerFactory.Instance)));
+            new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members },
+            NullLoggerFactory.Instance)));
         while (!nodes.Any(node => node.Status is { Role: Role.Leader, CommitIndex: > 0 })) await Task.Delay(10);
         return nodes;
     }
@@ -70,7 +79,11 @@ internal static class InProcessBenchmark
         await running;
         var all = new LatencyHistogram();
         foreach (var histogram in latencies) all.Add(histogram);
-        return (all.Count / elapsed.TotalSeconds, all.Percentile(0.5) / 1000.0, all.Percentile(0.99) / 1000.0, (double)allocated / Math.Max(1, all.Count));
+        return (
+            all.Count / elapsed.TotalSeconds,
+            all.Percentile(0.5) / 1000.0,
+            all.Percentile(0.99) / 1000.0,
+            (double)allocated / Math.Max(1, all.Count));
 
         async Task CallAsync(LatencyHistogram histogram, int caller)
         {
@@ -78,7 +91,8 @@ internal static class InProcessBenchmark
             var value = ByteString.CopyFrom(new byte[100]);
             while (!Volatile.Read(ref over))
             {
-                var command = Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"key{random.Next(10_000):d5}"), Value = value });
+                var command = Command.Encode(
+                    CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"key{random.Next(10_000):d5}"), Value = value });
                 var began = Stopwatch.GetTimestamp();
                 await leader.ProposeAsync(command);
                 if (Volatile.Read(ref measuring)) histogram.Record((long)Stopwatch.GetElapsedTime(began).TotalMicroseconds);

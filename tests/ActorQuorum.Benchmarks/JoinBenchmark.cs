@@ -10,8 +10,8 @@ using ActorQuorum.KeyValues.Etcd;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Adds a fourth node to a cluster with much data and continuous writes. Measures the time until it can vote, and the latency of the
-/// writes.
+/// Adds a fourth node to a cluster with a large data set under continuous writes. Measures the time until the node can vote, and
+/// the effect on write latency.
 /// </summary>
 internal static class JoinBenchmark
 {
@@ -34,15 +34,15 @@ internal static class JoinBenchmark
 
     /// <param name="entries">The number of puts before the node is added.</param>
     /// <param name="seconds">The duration of the control run, and the minimum duration of the run with the new node.</param>
-    /// <param name="from">"log": all entries come from the log. "snapshot": with the default settings, most of them come from a
-    /// snapshot.</param>
+    /// <param name="from">"log" to catch up from the log only, or "snapshot" to use the default snapshot settings.</param>
     public static async Task RunAsync(int entries, int seconds, string from)
     {
         using var cluster = new QuorumProcesses(from == "log" ? WholeLog : "");
         await cluster.StartAsync();
         var began = Stopwatch.GetTimestamp();
         await FillAsync(cluster.Endpoints, entries);
-        Report.Line($"join from {from}: filled with {entries} entries of 100 bytes in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
+        Report.Line(
+            $"join from {from}: filled with {entries} entries of 100 bytes in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
 
         using var load = new OpenLoop(cluster.Endpoints, PerSecond);
         await load.WhileAsync(Task.Delay(Warmup));
@@ -51,16 +51,21 @@ internal static class JoinBenchmark
         using var watch = new JoinWatch();
         var joined = await load.WhileAsync(Task.WhenAll(JoinAsync(cluster, watch), Task.Delay(TimeSpan.FromSeconds(seconds))));
         var until = joined.Until(watch.Votes);
-        Print("the same with the join", joined);
-        Print("of these until it votes", until);
-        Report.Line($"join from {from}: votes {watch.Votes.TotalSeconds:0.00} s after it was added (goal 60 s)");
-        Report.Line($"join from {from}: p99 {joined.P99 / control.P99:0.00} times the control's (goal 2), p50 {joined.P50 / control.P50:0.00} times; until it votes {until.P99 / control.P99:0.00} and {until.P50 / control.P50:0.00} times");
+        Print("with the join", joined);
+        Print("with the join, until promotion", until);
+        Report.Line($"join from {from}: promoted {watch.Votes.TotalSeconds:0.00} s after it was added (goal 60 s)");
+        Report.Line(
+            $"join from {from}: p99 {joined.P99 / control.P99:0.00} times the control's (goal 2), ",
+            $"p50 {joined.P50 / control.P50:0.00} times; ",
+            $"until promotion {until.P99 / control.P99:0.00} and {until.P50 / control.P50:0.00} times");
         foreach (var line in watch.Lines) Report.Line($"  {line}");
     }
 
     private static void Print(string name, OpenLoopResult result)
     {
-        Report.Line($"  {name}: {result.Puts.Length} puts, p50 {result.P50:0.00} ms, p99 {result.P99:0.0} ms, max {result.Max:0.0} ms, {result.Errors} errors");
+        Report.Line(
+            $"  {name}: {result.Puts.Length} puts, p50 {result.P50:0.00} ms, p99 {result.P99:0.0} ms, ",
+            $"max {result.Max:0.0} ms, {result.Errors} errors");
         if (result.FirstError is { } error) Report.Line($"    {error}");
     }
 
@@ -68,8 +73,8 @@ internal static class JoinBenchmark
     {
         var plan = new LoadPlan
         {
-            Kind = "put", Endpoints = endpoints, Keyspace = Keyspace.Default, Clients = Fillers, Connections = FillConnections, Warmup = default,
-            Duration = default, ValueBytes = 100, Keys = entries, ReadShare = 0, IsSerializable = false,
+            Kind = "put", Endpoints = endpoints, Keyspace = Keyspace.Default, Clients = Fillers, Connections = FillConnections,
+            Warmup = default, Duration = default, ValueBytes = 100, Keys = entries, ReadShare = 0, IsSerializable = false,
         };
         LoadTarget[] targets = [.. endpoints.Select(address => new LoadTarget(address, plan))];
         var load = new FillLoad(entries);
@@ -96,7 +101,8 @@ internal static class JoinBenchmark
             await Task.Delay(Poll);
             var answer = await endpoint.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), CallTimeout);
             if (answer.Members.Single(member => member.Name == "n4") is { IsLearner: false }) break;
-            if (watch.Elapsed > JoinTimeout) throw new TimeoutException($"not promoted after {JoinTimeout}: {string.Join('\n', watch.Lines)}");
+            if (watch.Elapsed > JoinTimeout)
+                throw new TimeoutException($"not promoted after {JoinTimeout}: {string.Join('\n', watch.Lines)}");
         }
 
         watch.Voting();

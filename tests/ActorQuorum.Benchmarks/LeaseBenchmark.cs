@@ -22,7 +22,9 @@ internal static class LeaseBenchmark
 
     public static async Task RunAsync(int rounds)
     {
-        Report.Line($"{Streams * LeasesPerStream} leases on {Streams} streams over three nodes, each renewed every {s_period.TotalSeconds} s; processor time over {s_duration.TotalSeconds} s after {s_warmup.TotalSeconds} s");
+        Report.Line(
+            $"{Streams * LeasesPerStream} leases on {Streams} streams over three nodes, each renewed every {s_period.TotalSeconds} s; ",
+            $"CPU time over {s_duration.TotalSeconds} s after {s_warmup.TotalSeconds} s");
         for (var round = 0; round < rounds; round++)
             foreach (var cluster in (ThreeProcesses[])[new EtcdProcesses(), new QuorumProcesses()])
                 await MeasureAsync(cluster);
@@ -48,7 +50,10 @@ internal static class LeaseBenchmark
         answered = counts.Answered - answered;
         await stop.CancelAsync();
         await Task.WhenAll(clients);
-        Report.Line($"{cluster.Name}: {answered / elapsed.TotalSeconds:0} keep-alives/s, {counts.Lost} leases lost, leader {shares[leader]:0.0} %, all {shares.Sum():0.0} % of a core, answers p50 {Report.Median(counts.Latencies):0.0} ms, p99 {Report.Percentile(counts.Latencies, 0.99):0.0} ms");
+        Report.Line(
+            $"{cluster.Name}: {answered / elapsed.TotalSeconds:0} keep-alives/s, {counts.Lost} leases lost, ",
+            $"leader {shares[leader]:0.0} %, all {shares.Sum():0.0} % of a core, ",
+            $"latency p50 {Report.Median(counts.Latencies):0.0} ms, p99 {Report.Percentile(counts.Latencies, 0.99):0.0} ms");
         foreach (var endpoint in endpoints) endpoint.Dispose();
     }
 
@@ -61,7 +66,8 @@ internal static class LeaseBenchmark
             using var stream = endpoint.Lease.LeaseKeepAlive(cancellationToken: stop);
             for (var i = 0; i < leases.Length; i++)
             {
-                leases[i] = (await endpoint.Lease.LeaseGrantAsync(new() { TTL = TtlSeconds, ID = (number * LeasesPerStream) + i + 1 }, cancellationToken: stop)).ID;
+                leases[i] = (await endpoint.Lease.LeaseGrantAsync(
+                    new() { TTL = TtlSeconds, ID = (number * LeasesPerStream) + i + 1 }, cancellationToken: stop)).ID;
                 Interlocked.Increment(ref counts.Granted);
                 if (i % 10 == 9) foreach (var id in leases[..(i + 1)]) await stream.RequestStream.WriteAsync(new() { ID = id }, stop);
             }
@@ -90,7 +96,8 @@ internal static class LeaseBenchmark
             {
                 Interlocked.Increment(ref counts.Answered);
                 if (answers.Current.TTL <= 0) Interlocked.Increment(ref counts.Lost);
-                if (counts.SentAt[answers.Current.ID] is > 0 and var sentAt) counts.Latencies.Enqueue(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds);
+                if (counts.SentAt[answers.Current.ID] is > 0 and var sentAt)
+                    counts.Latencies.Enqueue(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds);
             }
         }
         catch (Exception e) when (stop.IsCancellationRequested && e is OperationCanceledException or RpcException)

@@ -5,8 +5,8 @@ using ActorQuorum.Locks;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Acquires and releases a free lock, in alternation with two puts, which need one commit each. Three nodes in one process, each with its
-/// own log on disk.
+/// Compares acquiring and releasing an uncontended lock with two puts, which also take two commits. Uses three nodes in one
+/// process, each with its own log on disk.
 /// </summary>
 internal static class LockBenchmark
 {
@@ -47,6 +47,7 @@ internal static class LockBenchmark
         }
 
         Report.Line(
-            $"lock on the {role}: acquire and release p50 {Report.Median(pairs):0.00} ms, p99 {Report.Percentile(pairs, 0.99):0.00} ms; two puts p50 {Report.Median(puts):0.00} ms, p99 {Report.Percentile(puts, 0.99):0.00} ms");
+            $"lock on the {role}: acquire and release p50 {Report.Median(pairs):0.00} ms, p99 {Report.Percentile(pairs, 0.99):0.00} ms; ",
+            $"two puts p50 {Report.Median(puts):0.00} ms, p99 {Report.Percentile(puts, 0.99):0.00} ms");
     }
 }

@@ -2,25 +2,28 @@ using ActorQuorum.Benchmarks;
 using ActorQuorum.Benchmarks.Harness;
 
 const string Usage = """
-    usage: dotnet run -c Release --project tests/ActorQuorum.Benchmarks -- WHAT
-      simulator            virtual seconds a second of one core
-      inprocess            puts a second of three nodes in one process, with fsync
-      locks                acquire and release of a free lock on three nodes in one process, beside two puts, with fsync
-      restart [ENTRIES]    until a node of one answers again: on a log of so many 100-byte entries (1000000), then on a snapshot and 100000
-      snapshot [MIB]       a snapshot of so large a state under load: elections, lateness, memory (1024)
-      idle                 processor and memory of a node that nobody asks anything
-      failover [KILLS]     kill -9 of the leader until the next write succeeds (40)
-      singleton [KILLS [KIND]]
-                           kill -9 of the process with an Akka.NET singleton until the next one answers (10): quorum, tuned or default
+    usage: dotnet run -c Release --project tests/ActorQuorum.Benchmarks -- BENCHMARK
+      simulator            virtual seconds simulated per second on one core
+      inprocess            puts per second with three nodes in one process, with fsync
+      locks                acquiring and releasing an uncontended lock, compared with two puts; three nodes in one process
+      restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
+                           and then with a snapshot plus 100000 entries
+      snapshot [MIB]       elections, timer delay and memory during a snapshot of MIB MiB under load (default 1024)
+      idle                 CPU and memory use of an idle node
+      failover [KILLS]     time from kill -9 of the leader to the next successful write (default 40 kills)
+      singleton [KILLS [quorum|tuned|default]]
+                           time from kill -9 of an Akka.NET singleton's process until its successor replies (default 10 kills)
       join [ENTRIES [SECONDS [log|snapshot]]]
-                           a fourth node comes to so many 100-byte entries (1000000), under 1,000 puts a second, beside a control run of so long (20)
-      vote [ROUNDS]        constant election: start, kill and dispatch of the master, idle cost (20)
-      etcd [ROUNDS [KIND]] etcd and ActorQuorum in turns, three processes each (3); put or get alone
-      leases [ROUNDS]      10,000 leases that are kept alive, on etcd and ActorQuorum in turns (3)
-      watches [ROUNDS]     1,000 watches of one key and 200 puts a second, on etcd and ActorQuorum in turns (3)
-      attack [TXNS]        a node's memory, and an honest client's latency, while others read no answers, connect without a word, or send so many
-                           transactions with large answers (1000000)
-      all                  everything but attack
+                           a fourth node joins a cluster with ENTRIES 100-byte entries (default 1000000) at 1,000 puts/s,
+                           compared with a control run of SECONDS seconds (default 20)
+      vote [ROUNDS]        constant election: startup, master killed, master leaving, idle cost (default 20 rounds)
+      etcd [ROUNDS [put|get]]
+                           etcd and ActorQuorum in alternating rounds, three processes each (default 3 rounds)
+      leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
+      watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
+      attack [TXNS]        a node's memory and a well-behaved client's latency while other clients never read responses, open
+                           silent connections, or send TXNS transactions with large responses (default 1000000)
+      all                  everything except singleton and attack
     """;
 
 switch (args)
@@ -37,7 +40,9 @@ switch (args)
     case ["failover", var kills]: await FailoverBenchmark.RunAsync(Number(kills)); return 0;
     case ["singleton"]: await SingletonBenchmark.RunAsync("quorum", 10); return 0;
     case ["singleton", var kills]: await SingletonBenchmark.RunAsync("quorum", Number(kills)); return 0;
-    case ["singleton", var kills, var kind and ("quorum" or "tuned" or "default")]: await SingletonBenchmark.RunAsync(kind, Number(kills)); return 0;
+    case ["singleton", var kills, var kind and ("quorum" or "tuned" or "default")]:
+        await SingletonBenchmark.RunAsync(kind, Number(kills));
+        return 0;
     case ["singleton-node", var kind, var self, var ports]:
         await SingletonNode.RunAsync(kind, Number(self), [.. ports.Split(',').Select(Number)]);
         return 0;

@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Measures the time from the start of a single node to its first linearizable read, once with a long log and once with a snapshot that
-/// replaces
-/// most of it.
+/// Measures the time from the start of a single node to its first linearizable read, once with a long log and once with a
+/// snapshot that covers most of the log.
 /// </summary>
 internal static class RestartBenchmark
 {
@@ -46,7 +45,8 @@ internal static class RestartBenchmark
             var began = Stopwatch.GetTimestamp();
             await using var node = await QuorumNode.StartAsync(options, NullLoggerFactory.Instance);
             await node.QueryAsync(
-                Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(KeyOf(entries - 1)) }), Consistency.Linearizable);
+                Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(KeyOf(entries - 1)) }),
+                Consistency.Linearizable);
             seconds.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);
         }
 
@@ -58,7 +58,8 @@ internal static class RestartBenchmark
         await using var node = await QuorumNode.StartAsync(options, NullLoggerFactory.Instance);
         if (withSnapshot)
         {
-            await node.QueryAsync(Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") }), Consistency.Linearizable);
+            await node.QueryAsync(
+                Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") }), Consistency.Linearizable);
             (await ((ISnapshotNode)node).ExportAsync(default)).Dispose();
         }
 
@@ -67,7 +68,8 @@ internal static class RestartBenchmark
         {
             var value = ByteString.CopyFrom(new byte[100]);
             while (Interlocked.Increment(ref next) is var number && number < entries)
-                await node.ProposeAsync(Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(KeyOf(number)), Value = value }));
+                await node.ProposeAsync(
+                    Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(KeyOf(number)), Value = value }));
         })));
     }
 

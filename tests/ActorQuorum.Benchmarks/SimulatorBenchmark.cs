@@ -4,7 +4,7 @@ using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Measures how many virtual seconds of five nodes with all faults the simulator runs per second on one core.</summary>
+/// <summary>Measures virtual seconds simulated per second on one core, with five nodes and all faults enabled.</summary>
 internal static class SimulatorBenchmark
 {
     private const int WarmUpSeeds = 5;
@@ -19,10 +19,11 @@ internal static class SimulatorBenchmark
         rates.Sort();
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"simulator: median {rates[Rounds / 2]:F0} virtual seconds per second of one core ({rates[0]:F0} to {rates[^1]:F0}, {Rounds} rounds of {SeedsPerRound} seeds)"));
+            $"simulator: median {rates[Rounds / 2]:F0} virtual seconds per second on one core "
+            + $"({rates[0]:F0} to {rates[^1]:F0}, {Rounds} rounds of {SeedsPerRound} seeds)"));
     }
 
-    /// <summary>Uses the processor time, because other programs share the machine.</summary>
+    /// <summary>Measures CPU time rather than wall-clock time, because other programs share the machine.</summary>
     private static double Measure(ulong first, int seeds)
     {
         var before = Process.GetCurrentProcess().TotalProcessorTime;

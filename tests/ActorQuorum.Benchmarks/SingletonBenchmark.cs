@@ -12,7 +12,7 @@ internal static class SingletonBenchmark
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
-    // Akka's failure detectors first learn the usual intervals.
+    // Akka's failure detectors need time to learn the normal heartbeat intervals.
     private static readonly TimeSpan s_settle = TimeSpan.FromSeconds(3);
 
     public static async Task RunAsync(string kind, int rounds)

@@ -11,11 +11,11 @@ using Microsoft.Extensions.Hosting;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// One of three processes with a singleton. It asks the singleton continuously for its location, and prints each new answer.
+/// One of three processes that can host a singleton. It keeps asking where the singleton runs, and prints each change.
 /// </summary>
 internal static class SingletonNode
 {
-    /// <summary>The shortest intervals of Akka.Cluster that users usually configure.</summary>
+    /// <summary>The most aggressive Akka.Cluster intervals in common use.</summary>
     private const string Tuned = """
         akka.cluster {
           gossip-interval = 200ms
@@ -33,7 +33,9 @@ internal static class SingletonNode
     public static async Task RunAsync(string kind, int self, int[] ports)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        var members = Enumerable.Range(0, 3).Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{ports[(2 * i) + 1]}", $"n{i}:1")).ToArray();
+        var members = Enumerable.Range(0, 3)
+            .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{ports[(2 * i) + 1]}", $"n{i}:1"))
+            .ToArray();
         if (kind == "quorum")
         {
             builder.Services.AddActorQuorum(new NodeOptions
@@ -44,7 +46,8 @@ internal static class SingletonNode
 
         builder.Services.AddAkka("shop", akka =>
         {
-            akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend).WithRemoting("127.0.0.1", ports[2 * self]);
+            akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
+                .WithRemoting("127.0.0.1", ports[2 * self]);
             if (kind == "quorum")
             {
                 akka.WithQuorum().WithQuorumSingleton<Place>("place", (_, _, _, _) => Props.Create(() => new Place(self)));
@@ -52,7 +55,8 @@ internal static class SingletonNode
             else
             {
                 if (kind == "tuned") akka.AddHocon(Tuned, HoconAddMode.Prepend);
-                akka.WithClustering(new() { SeedNodes = [.. Enumerable.Range(0, 3).Select(i => $"akka.tcp://shop@127.0.0.1:{ports[2 * i]}")] })
+                var seedNodes = Enumerable.Range(0, 3).Select(i => $"akka.tcp://shop@127.0.0.1:{ports[2 * i]}");
+                akka.WithClustering(new() { SeedNodes = [.. seedNodes] })
                     .WithSingleton<Place>("place", Props.Create(() => new Place(self)));
             }
 

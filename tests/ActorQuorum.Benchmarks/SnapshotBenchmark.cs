@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Takes snapshots of a large state while clients put small values. Measures the elections, the delay of timers and the memory, and
-/// compares them with
-/// a run without snapshots.
+/// Takes snapshots of a large state while clients put small values. Measures elections, timer delay and memory, compared with a
+/// run without snapshots.
 /// </summary>
 internal static class SnapshotBenchmark
 {
@@ -25,7 +24,9 @@ internal static class SnapshotBenchmark
     public static async Task RunAsync(int mebibytes)
     {
         using var files = new Workspace();
-        var members = Enumerable.Range(1, 3).Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}")).ToArray();
+        var members = Enumerable.Range(1, 3)
+            .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}"))
+            .ToArray();
         var nodes = new List<QuorumNode>();
         try
         {
@@ -58,7 +59,7 @@ internal static class SnapshotBenchmark
         await Task.Delay(s_control);
         var calm = control.Take();
 
-        // After the first snapshot, the log before it is deleted. The second one shows the normal case.
+        // The first snapshot also deletes the large log that it covers. The second snapshot shows the steady state.
         for (var round = 1; round <= 2; round++)
         {
             GC.Collect();
@@ -68,15 +69,21 @@ internal static class SnapshotBenchmark
             {
                 var took = Stopwatch.GetElapsedTime(began);
                 var (late, grown) = probe.Take();
-                Report.Line($"snapshot {round} of {mebibytes} MiB: {took.TotalSeconds:0.0} s, {export.SizeBytes / took.TotalSeconds / (1 << 20):0} MiB/s");
-                Report.Line($"  elections {nodes.Max(node => node.Status.Term) - term}, latest timer {late.TotalMilliseconds:0} ms (control {calm.Late.TotalMilliseconds:0} ms)");
+                Report.Line(
+                    $"snapshot {round} of {mebibytes} MiB: {took.TotalSeconds:0.0} s, ",
+                    $"{export.SizeBytes / took.TotalSeconds / (1 << 20):0} MiB/s");
+                Report.Line(
+                    $"  elections {nodes.Max(node => node.Status.Term) - term}, ",
+                    $"max timer delay {late.TotalMilliseconds:0} ms (control {calm.Late.TotalMilliseconds:0} ms)");
                 Report.Line($"  memory +{grown >> 20} MiB = {100.0 * grown / ((long)mebibytes << 20):0.0} % of the state");
             }
         }
 
         await stop.CancelAsync();
         var seconds = await load;
-        Report.Line($"puts meanwhile: {seconds.Count}, p50 {Report.Median(seconds) * 1000:0.0} ms, p99 {seconds.Order().ElementAt(seconds.Count * 99 / 100) * 1000:0.0} ms");
+        Report.Line(
+            $"puts meanwhile: {seconds.Count}, p50 {Report.Median(seconds) * 1000:0.0} ms, ",
+            $"p99 {seconds.Order().ElementAt(seconds.Count * 99 / 100) * 1000:0.0} ms");
     }
 
     private static async Task FillAsync(QuorumNode node, int mebibytes)
@@ -113,12 +120,14 @@ internal static class SnapshotBenchmark
         return Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 
-    private static ReadOnlyMemory<byte> Put(int number, byte[] value, string prefix = "key") => Command.Encode(CommandKind.Put, new PutRequest
-    {
-        Key = ByteString.CopyFromUtf8(FormattableString.Invariant($"{prefix}{number:d6}")), Value = UnsafeByteOperations.UnsafeWrap(value),
-    });
+    private static ReadOnlyMemory<byte> Put(int number, byte[] value, string prefix = "key") =>
+        Command.Encode(CommandKind.Put, new PutRequest
+        {
+            Key = ByteString.CopyFromUtf8(FormattableString.Invariant($"{prefix}{number:d6}")),
+            Value = UnsafeByteOperations.UnsafeWrap(value),
+        });
 
-    /// <summary>Measures the delay of a timer with the period of the nodes' timers, and the growth of the heap.</summary>
+    /// <summary>Measures heap growth and how late a timer fires. The timer has the same period as the nodes' timers.</summary>
     private sealed class Probe : IDisposable
     {
         private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(25);
@@ -131,7 +140,8 @@ internal static class SnapshotBenchmark
         public Probe() => _timer = new(_ => Look(), null, s_period, s_period);
 
         /// <summary>The maximum delay, and the maximum growth of the heap.</summary>
-        public (TimeSpan Late, long GrownBytes) Take() => (new(Interlocked.Read(ref _late)), Math.Max(0, Interlocked.Read(ref _maxBytes) - _heapBytes));
+        public (TimeSpan Late, long GrownBytes) Take() =>
+            (new(Interlocked.Read(ref _late)), Math.Max(0, Interlocked.Read(ref _maxBytes) - _heapBytes));
 
         public void Dispose() => _timer.Dispose();
 

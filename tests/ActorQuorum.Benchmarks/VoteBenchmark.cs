@@ -3,9 +3,8 @@ using ActorQuorum.Benchmarks.Harness;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Measures the constant election with three processes: after a start, after the master was killed, and after the master left. The time
-/// ends when the
-/// last node has logged its new master.
+/// Measures how long three processes take to elect a master: at startup, after the master is killed, and after the master leaves.
+/// A measurement ends when the last node has logged its new master.
 /// </summary>
 internal static class VoteBenchmark
 {
@@ -33,7 +32,8 @@ internal static class VoteBenchmark
     }
 
     private static void Print(string what, List<double> seconds) => Report.Line(
-        $"{what}: median {Report.Median(seconds):0.000} s, p95 {Report.Percentile(seconds, 0.95):0.000} s, max {seconds.Max():0.000} s of {seconds.Count}");
+        $"{what}: median {Report.Median(seconds):0.000} s, p95 {Report.Percentile(seconds, 0.95):0.000} s, ",
+        $"max {seconds.Max():0.000} s of {seconds.Count}");
 
     private static async Task<double> StartAsync(VotingProcesses network)
     {
@@ -61,7 +61,9 @@ internal static class VoteBenchmark
         await back.WhenAsync($"set {master} as new master");
     }
 
-    /// <summary>The time since which all nodes have had the same master. On a busy machine, two formations can exist first.</summary>
+    /// <summary>
+    /// Returns the time at which all nodes agreed on a master. On a busy machine, they may start out in two formations.
+    /// </summary>
     private static async Task<TimeSpan> OneMasterAsync(VotingProcesses network)
     {
         foreach (var node in network.Running) await node.WhenAsync("as new master");
@@ -72,7 +74,7 @@ internal static class VoteBenchmark
             await Task.Delay(20);
         }
 
-        throw new TimeoutException("the nodes never had one master");
+        throw new TimeoutException("the nodes never agreed on a master");
     }
 
     private static async Task<double> MasterKnownAsync(VotingProcesses network, TimeSpan since, string before)
@@ -100,7 +102,8 @@ internal static class VoteBenchmark
         {
             var node = network.Running[i];
             Report.Line(
-                $"vote, idle, {(node.Name == node.Master ? "master" : "slave")}: {(node.ProcessorTime - before[i]) / IdleDuration * 100:0.00} % of a core, {node.MemoryBytes / 1e6:0} MB");
+                $"vote, idle, {(node.Name == node.Master ? "master" : "slave")}: ",
+                $"{(node.ProcessorTime - before[i]) / IdleDuration * 100:0.00} % of a core, {node.MemoryBytes / 1e6:0} MB");
         }
     }
 

@@ -11,7 +11,7 @@ using Grpc.Net.Client;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Measures the time from a put until 1,000 watches of its key have the event, with 200 puts per second.</summary>
+/// <summary>Measures the time from a put until 1,000 watches of its key have received the event, with 200 puts per second.</summary>
 internal static class WatchBenchmark
 {
     private const int Streams = 10;
@@ -24,7 +24,9 @@ internal static class WatchBenchmark
 
     public static async Task RunAsync(int rounds)
     {
-        Report.Line($"{Streams * WatchesPerStream} watches of one key on {Streams} streams over three nodes, {PutsPerSecond} puts a second for {s_duration.TotalSeconds} s after {s_warmup.TotalSeconds} s");
+        Report.Line(
+            $"{Streams * WatchesPerStream} watches of one key on {Streams} streams over three nodes, ",
+            $"{PutsPerSecond} puts/s for {s_duration.TotalSeconds} s after {s_warmup.TotalSeconds} s");
         for (var round = 0; round < rounds; round++)
             foreach (var cluster in (ThreeProcesses[])[new EtcdProcesses(), new QuorumProcesses()])
                 await MeasureAsync(cluster);
@@ -50,7 +52,9 @@ internal static class WatchBenchmark
         var share = cluster.Processes.Select((process, i) => (process!.ProcessorTime - before[i]) / elapsed * 100).Sum();
         var expected = puts * Streams * WatchesPerStream;
         await events.CompleteAsync(expected, s_timeout);
-        Report.Line($"{cluster.Name}: {puts / elapsed.TotalSeconds:0} puts/s, {events.Count} of {expected} events, p50 {events.Percentile(0.5):0.0} ms, p99 {events.Percentile(0.99):0.0} ms, {share:0} % of a core");
+        Report.Line(
+            $"{cluster.Name}: {puts / elapsed.TotalSeconds:0} puts/s, {events.Count} of {expected} events, ",
+            $"p50 {events.Percentile(0.5):0.0} ms, p99 {events.Percentile(0.99):0.0} ms, {share:0} % of a core");
         await stop.CancelAsync();
         await Task.WhenAll(readers);
     }
@@ -81,7 +85,8 @@ internal static class WatchBenchmark
     {
         using var channel = GrpcChannel.ForAddress("http://" + address);
         var method = new Method<WatchRequest, Events>(
-            MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch", Marshallers.Create<WatchRequest>(request => request.ToByteArray(), WatchRequest.Parser.ParseFrom),
+            MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch",
+            Marshallers.Create<WatchRequest>(request => request.ToByteArray(), WatchRequest.Parser.ParseFrom),
             new((_, _) => throw new NotSupportedException(), context => events.Read(context.PayloadAsReadOnlySequence())));
         using var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null, new(cancellationToken: stop));
         try
@@ -97,7 +102,9 @@ internal static class WatchBenchmark
         }
     }
 
-    /// <summary>Counts events and their delays. It does not build messages, because the client shares the machine with the nodes.</summary>
+    /// <summary>
+    /// Counts events and their delays. It scans the raw bytes to save CPU time, which the client shares with the nodes.
+    /// </summary>
     private sealed class Events
     {
         private const int PlacesPerMillisecond = 10;

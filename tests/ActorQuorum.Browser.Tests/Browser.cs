@@ -7,7 +7,7 @@ public sealed class BrowserCollection : ICollectionFixture<Browser>
     public const string Name = "browser";
 }
 
-/// <summary>Debian's Chromium without a window.</summary>
+/// <summary>A headless instance of the installed Chromium.</summary>
 public sealed class Browser : IAsyncLifetime
 {
     private static readonly string[] s_names = ["chromium", "chromium-browser", "google-chrome"];
@@ -31,10 +31,7 @@ public sealed class Browser : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>Opens an address. Without a browser, the test is skipped.</summary>
-    /// <param name="url">The address.</param>
-    /// <param name="prepare">Runs before the address is opened, for example to replace answers.</param>
-    /// <param name="context">For example the colour scheme or the size.</param>
+    /// <summary>Opens a page, or skips the test if there is no browser. <paramref name="prepare"/> runs before navigation.</summary>
     public async Task<IPage> OpenAsync(string url, Func<IPage, Task>? prepare = null, BrowserNewContextOptions? context = null)
     {
         Skip.If(_browser is null, "No Chromium is installed (Debian's package chromium).");
@@ -46,6 +43,7 @@ public sealed class Browser : IAsyncLifetime
     }
 
     private static string? Find() =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).SelectMany(folder => s_names.Select(name => Path.Combine(folder, name)))
+        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+            .SelectMany(folder => s_names.Select(name => Path.Combine(folder, name)))
             .FirstOrDefault(File.Exists);
 }

@@ -1,6 +1,5 @@
 namespace ActorQuorum.Browser.Tests;
 
-/// <summary>The first screen.</summary>
 [Collection(BrowserCollection.Name)]
 [Trait("Issue", "17.6")]
 public sealed class ClusterPageTests(Browser browser)
@@ -9,7 +8,7 @@ public sealed class ClusterPageTests(Browser browser)
     private const int SilenceMilliseconds = 10_000;
 
     [SkippableFact]
-    public async Task The_first_screen_shows_the_next_leader_after_the_leader_has_stopped()
+    public async Task The_page_shows_the_new_leader_after_the_old_leader_stops()
     {
         await using var cluster = await WebCluster.StartAsync();
         var (first, follower) = (await cluster.LeaderAsync(), await cluster.FollowerAsync());
@@ -43,7 +42,7 @@ public sealed class ClusterPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task The_page_continues_when_its_node_is_back()
+    public async Task The_page_reconnects_when_its_node_restarts()
     {
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.PageOf("n1"));
@@ -55,7 +54,7 @@ public sealed class ClusterPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task A_node_that_falls_silent_is_noticed()
+    public async Task An_unresponsive_node_is_detected()
     {
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.PageOf("n1"), async page =>
@@ -71,16 +70,16 @@ public sealed class ClusterPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task An_ended_login_of_the_program_is_explained()
+    public async Task A_redirect_to_the_hosts_login_page_is_explained()
     {
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.PageOf("n1"), page => page.RouteAsync(Overview, route =>
             route.FulfillAsync(new() { Status = 302, Headers = new Dictionary<string, string> { ["Location"] = "/login" } })));
-        await page.GetByText("Your login has ended. Reload this page.").WaitForAsync();
+        await page.GetByText("Your session has expired. Reload this page.").WaitForAsync();
     }
 
     [SkippableFact]
-    public async Task An_operator_hands_over_and_sees_refusals_in_plain_words()
+    public async Task An_operator_can_hand_over_leadership_and_sees_readable_errors()
     {
         await using var cluster = await WebCluster.StartAsync();
         var (first, follower) = (await cluster.LeaderAsync(), await cluster.FollowerAsync());
@@ -103,7 +102,8 @@ public sealed class ClusterPageTests(Browser browser)
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.PageOf("n1"));
         await page.GetByRole(AriaRole.Button, new() { Name = "Save a snapshot" }).ClickAsync();
-        var file = await page.RunAndWaitForDownloadAsync(() => page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync());
+        var file = await page.RunAndWaitForDownloadAsync(
+            () => page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync());
         file.SuggestedFilename.ShouldMatch(@"^n1-.*\.snap$");
         new FileInfo(await file.PathAsync()).Length.ShouldBeGreaterThan(0);
     }
@@ -141,7 +141,7 @@ public sealed class ClusterPageTests(Browser browser)
             page.Request += (_, request) => requests += request.Method == "POST" ? 1 : 0;
         });
         await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
-        await page.GetByText("This cluster has users.").WaitForAsync();
+        await page.GetByText("This cluster requires a login.").WaitForAsync();
 
         var before = requests;
         await page.Clock.RunForAsync(60_000);
@@ -149,15 +149,21 @@ public sealed class ClusterPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task A_name_with_markup_is_only_text()
+    public async Task Markup_in_a_name_is_rendered_as_text()
     {
         const string Name = "<img src=x onerror=document.title='bad'>";
         await using var cluster = await WebCluster.StartAsync(1);
         var json = System.Text.Json.JsonSerializer.Serialize(new
         {
-            result = new { health = "HEALTH_BAD", headline = Name, members = new[] { new { id = "1", name = Name, role = Name, version = Name, answers = true } } },
+            result = new
+            {
+                health = "HEALTH_BAD",
+                headline = Name,
+                members = new[] { new { id = "1", name = Name, role = Name, version = Name, answers = true } },
+            },
         });
-        var page = await browser.OpenAsync(cluster.PageOf("n1"), page => page.RouteAsync(Overview, route => route.FulfillAsync(new() { Body = json + "\n" })));
+        var page = await browser.OpenAsync(
+            cluster.PageOf("n1"), page => page.RouteAsync(Overview, route => route.FulfillAsync(new() { Body = json + "\n" })));
         await HeadingAsync(page, Name);
         (await page.Locator("main img").CountAsync()).ShouldBe(0);
         (await page.TitleAsync()).ShouldNotBe("bad");
@@ -177,7 +183,8 @@ public sealed class ClusterPageTests(Browser browser)
         }
     }
 
-    internal static Task HeadingAsync(IPage page, string text) => page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true, Level = 1 }).WaitForAsync();
+    internal static Task HeadingAsync(IPage page, string text) =>
+        page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true, Level = 1 }).WaitForAsync();
 
     private static ILocator Row(IPage page, string member) => page.Locator($"tr[data-member='{member}']");
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Browser.Tests;
 
-/// <summary>Takes the pictures of the first screen.</summary>
+/// <summary>Takes the screenshots of the cluster page.</summary>
 [Collection(BrowserCollection.Name)]
 [Trait("Issue", "17.6")]
 public sealed class ClusterPicturesTests(Browser browser)
@@ -19,7 +19,7 @@ public sealed class ClusterPicturesTests(Browser browser)
         var page = await browser.OpenAsync(cluster.PageOf(await cluster.FollowerAsync()), context: Pictures.Context);
         await ClusterPageTests.HeadingAsync(page, "Working, but needs attention");
 
-        // The curve needs a few values.
+        // The sparkline needs a few data points.
         await page.WaitForFunctionAsync("document.querySelector('polyline')?.points.length > 5");
         await Pictures.TakeAsync(page, "cluster-fault");
         await cluster.StartAsync(first);
@@ -31,7 +31,7 @@ public sealed class ClusterPicturesTests(Browser browser)
         await Task.WhenAll(writers);
     }
 
-    /// <summary>Writes as long as the pictures are taken, so that they show some load.</summary>
+    /// <summary>Generates some load for the screenshots.</summary>
     private static async Task WriteAsync(WebCluster cluster, int writer, CancellationToken cancellationToken)
     {
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));

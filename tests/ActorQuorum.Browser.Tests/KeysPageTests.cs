@@ -17,7 +17,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [SkippableFact]
-    public async Task An_operator_edits_a_key_and_sees_changes_of_others()
+    public async Task An_operator_edits_a_key_and_sees_changes_from_other_clients()
     {
         await Store.PutAsync("app/color", "red");
         var page = await OpenAsync("keys");
@@ -36,7 +36,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task An_edit_never_overwrites_a_change_unseen()
+    public async Task An_edit_never_silently_overwrites_a_concurrent_change()
     {
         await Store.PutAsync("color", "red");
         var page = await OpenAsync("keys?key=color");
@@ -54,7 +54,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_key_with_markup_is_only_text()
+    public async Task Markup_in_a_key_is_rendered_as_text()
     {
         const string Markup = "<img src=x onerror=document.title='bad'>";
         await Store.PutAsync(Markup, Markup);
@@ -66,7 +66,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_lock_is_shown_with_its_holder_and_can_be_taken_away()
+    public async Task A_lock_is_shown_with_its_holder_and_can_be_revoked()
     {
         await using var first = new QuorumLocks(Store, new() { Holder = "worker 1" });
         await using var second = new QuorumLocks(Store, new() { Holder = "worker 2" });

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Browser.Tests;
 
 /// <summary>
-/// The pictures of the documentation. <c>PICTURES=1 dotnet test tests/ActorQuorum.Browser.Tests --filter Pictures</c> replaces those in
-/// <c>docs/images</c>. Otherwise they are only checked.
+/// Screenshots for the documentation. <c>PICTURES=1 dotnet test tests/ActorQuorum.Browser.Tests --filter Pictures</c> updates the
+/// files in <c>docs/images</c>. Otherwise, only the size of each screenshot is checked.
 /// </summary>
 internal static class Pictures
 {
@@ -12,10 +12,10 @@ internal static class Pictures
     private const int Height = 800;
     private const int PhoneWidth = 390;
 
-    /// <summary>For pages of which pictures are taken. Without the page's security policy, a test can wait for any expression.</summary>
-    public static BrowserNewContextOptions Context { get; } = new() { ViewportSize = new() { Width = Width, Height = Height }, BypassCSP = true };
+    /// <summary>Bypasses the content security policy, so that tests can wait for JavaScript expressions.</summary>
+    public static BrowserNewContextOptions Context { get; } =
+        new() { ViewportSize = new() { Width = Width, Height = Height }, BypassCSP = true };
 
-    /// <summary>Takes a picture with dark colours.</summary>
     public static async Task TakeDarkAsync(IPage page, string name)
     {
         await page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
@@ -23,7 +23,6 @@ internal static class Pictures
         await page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
     }
 
-    /// <summary>Takes a picture as wide as a phone.</summary>
     public static async Task TakeOnPhoneAsync(IPage page, string name)
     {
         await page.SetViewportSizeAsync(PhoneWidth, Height);
@@ -31,9 +30,6 @@ internal static class Pictures
         await page.SetViewportSizeAsync(Width, Height);
     }
 
-    /// <summary>Takes a picture of what is visible.</summary>
-    /// <param name="page">The page.</param>
-    /// <param name="name">The name of the file, without its ending.</param>
     public static async Task TakeAsync(IPage page, string name)
     {
         var picture = await page.ScreenshotAsync(new() { Animations = ScreenshotAnimations.Disabled, Caret = ScreenshotCaret.Hide });

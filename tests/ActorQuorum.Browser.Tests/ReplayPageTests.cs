@@ -23,11 +23,12 @@ public sealed partial class ReplayPageTests(Browser browser)
         var friend = await browser.OpenAsync(page.Url);
         await Newest(friend).GetByText("leads term").WaitForAsync();
         (await Newest(friend).TextContentAsync()).ShouldBe(await Newest(page).TextContentAsync());
-        (await friend.Locator(".stage .leader .name").TextContentAsync()).ShouldBe(await page.Locator(".stage .leader .name").TextContentAsync());
+        (await friend.Locator(".stage .leader .name").TextContentAsync())
+            .ShouldBe(await page.Locator(".stage .leader .name").TextContentAsync());
     }
 
     [SkippableFact]
-    public async Task A_node_shows_recorded_runs_and_the_command_for_others()
+    public async Task A_node_plays_the_lessons_and_shows_the_command_for_running_a_seed()
     {
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.PageOf("n1", "replay?seed=7&nodes=3"));
@@ -39,7 +40,7 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task Without_motion_the_states_change_but_no_message_moves()
+    public async Task With_reduced_motion_states_change_but_messages_are_not_animated()
     {
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);
         var page = await browser.OpenAsync(server.Address + Run, context: new() { ReducedMotion = ReducedMotion.Reduce });
@@ -59,21 +60,23 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task A_cut_from_a_node_that_never_started_is_left_out()
+    public async Task A_cut_involving_a_node_that_never_started_is_not_drawn()
     {
         const string Recording = """
             {"end":1000000,"marks":[],"slices":[{"at":0,"events":[{"at":5,"is":"say","text":"A text of the run"}],
-            "state":{"nodes":[{"name":"n1","term":0,"start":0,"terms":[]},{"name":"n2","term":0,"start":0,"terms":[]}],"cuts":[["n1","n2"],["n1","n3"]]}}]}
+            "state":{"nodes":[{"name":"n1","term":0,"start":0,"terms":[]},{"name":"n2","term":0,"start":0,"terms":[]}],
+            "cuts":[["n1","n2"],["n1","n3"]]}}]}
             """;
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);
         var page = await browser.OpenAsync(server.Address + Run, page =>
-            page.RouteAsync("**/simulator/run?*", route => route.FulfillAsync(new() { ContentType = "application/json", Body = Recording })));
+            page.RouteAsync(
+                "**/simulator/run?*", route => route.FulfillAsync(new() { ContentType = "application/json", Body = Recording })));
         await page.GetByText("A text of the run").WaitForAsync();
         (await page.Locator(".cuts line").CountAsync()).ShouldBe(1);
     }
 
     [SkippableFact]
-    public async Task Wrong_options_in_the_address_are_explained()
+    public async Task Invalid_options_in_the_URL_are_explained()
     {
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);
         var page = await browser.OpenAsync(server.Address + "#/replay?seed=4&faults=earthquake");

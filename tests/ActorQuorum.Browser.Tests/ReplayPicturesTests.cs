@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Simulations;
 
 namespace ActorQuorum.Browser.Tests;
 
-/// <summary>Takes the picture of the simulator.</summary>
 [Collection(BrowserCollection.Name)]
 [Trait("Issue", "17.6")]
 public sealed class ReplayPicturesTests(Browser browser)

@@ -13,14 +13,14 @@ public sealed class ReplayServerTests
     [InlineData("127.0.0.1", HttpStatusCode.OK)]
     [InlineData("localhost", HttpStatusCode.OK)]
     [InlineData("evil.example", HttpStatusCode.NotFound)]
-    public async Task Only_the_page_of_this_computer_can_start_a_run(string host, HttpStatusCode expected) =>
+    public async Task Only_a_local_page_can_start_a_run(string host, HttpStatusCode expected) =>
         (await StatusAsync(Run + "&duration=1", host)).ShouldBe(expected);
 
     [Theory]
     [InlineData("-Infinity")]
     [InlineData("NaN")]
     [InlineData("3601")]
-    public async Task A_duration_that_is_not_possible_is_refused(string duration) =>
+    public async Task An_invalid_duration_is_refused(string duration) =>
         (await StatusAsync($"{Run}&duration={duration}", "localhost")).ShouldBe(HttpStatusCode.BadRequest);
 
     private static async Task<HttpStatusCode> StatusAsync(string path, string host)

@@ -12,9 +12,10 @@ public sealed class WebCluster : IAsyncDisposable
     private readonly ConcurrentDictionary<string, (QuorumNode Node, EtcdServer Server)> _running = [];
     private readonly MemberOptions[] _members;
 
-    private WebCluster(int count) => _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
+    private WebCluster(int count) =>
+        _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
 
-    /// <summary>The nodes that run, in the order of their names.</summary>
+    /// <summary>The running nodes, ordered by name.</summary>
     public IEnumerable<QuorumNode> Nodes => _running.OrderBy(node => node.Key, StringComparer.Ordinal).Select(node => node.Value.Node);
 
     /// <summary>Starts the nodes n1, n2 and so on, and waits until all follow the same leader.</summary>
@@ -26,16 +27,19 @@ public sealed class WebCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>Starts a node, also one that was stopped.</summary>
+    /// <summary>Starts or restarts a node.</summary>
     public async Task StartAsync(string name)
     {
-        var options = new NodeOptions { Name = name, ClusterName = "web", Members = _members, DataDirectory = Path.Combine(_home.FullName, name) };
+        var options = new NodeOptions
+        {
+            Name = name, ClusterName = "web", Members = _members, DataDirectory = Path.Combine(_home.FullName, name),
+        };
         var node = await QuorumNode.StartAsync(options);
         var server = await EtcdServer.StartAsync(node, options, NullLoggerFactory.Instance, CancellationToken.None);
         _running[name] = (node, server);
     }
 
-    /// <summary>Stops a node. A leader does not hand over first, as if it had crashed.</summary>
+    /// <summary>Stops a node without handing over leadership, as in a crash.</summary>
     public async Task StopAsync(string name)
     {
         _running.TryRemove(name, out var stopped);
@@ -47,20 +51,17 @@ public sealed class WebCluster : IAsyncDisposable
     public async Task<string> LeaderAsync()
     {
         await Eventually.ShouldBeAsync(
-            () => Nodes.Select(node => node.Leader?.Name).Distinct().ToArray() is [{ } name] && _running.ContainsKey(name), "all nodes follow one leader");
+            () => Nodes.Select(node => node.Leader?.Name).Distinct().ToArray() is [{ } name] && _running.ContainsKey(name),
+            "all nodes follow one leader");
         return Nodes.First().Leader!.Name;
     }
 
-    /// <summary>Returns the name of a running node that does not lead.</summary>
     public async Task<string> FollowerAsync()
     {
         var leader = await LeaderAsync();
         return _running.Keys.Order(StringComparer.Ordinal).First(name => name != leader);
     }
 
-    /// <summary>Returns the address of a node's page.</summary>
-    /// <param name="name">The node.</param>
-    /// <param name="route">The part after #/, for example <c>keys?prefix=a</c>.</param>
     public string PageOf(string name, string route = "") => $"http://{_members.Single(member => member.Name == name).Client}/#/{route}";
 
     public async ValueTask DisposeAsync()

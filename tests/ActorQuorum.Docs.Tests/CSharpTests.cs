@@ -4,18 +4,18 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>Compiles each C# snippet. A reader can copy it into a file and run it.</summary>
+/// <summary>Compiles each C# snippet in the docs, so that a reader can copy it into a file and run it.</summary>
 [Trait("Issue", "16.8")]
 [Trait("Issue", "18.6")]
 public sealed class CSharpTests
 {
-    /// <summary>The usings that a new project of the .NET SDK has.</summary>
+    /// <summary>The implicit usings of a new console project.</summary>
     private const string ImplicitUsings = """
         global using System; global using System.IO; global using System.Linq; global using System.Collections.Generic;
         global using System.Threading; global using System.Threading.Tasks;
         """;
 
-    /// <summary>The further usings of a new web project.</summary>
+    /// <summary>The additional implicit usings of a new web project.</summary>
     private const string WebUsings = """
         global using Microsoft.AspNetCore.Builder; global using Microsoft.AspNetCore.Hosting; global using Microsoft.AspNetCore.Http;
         global using Microsoft.Extensions.Configuration; global using Microsoft.Extensions.DependencyInjection;

@@ -4,7 +4,7 @@ using ActorQuorum.Cli;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>Parses each command <c>aq</c> in the pages, without running it.</summary>
+/// <summary>Parses each <c>aq</c> command in the docs, without running it.</summary>
 [Trait("Issue", "18.6")]
 public sealed partial class CommandTests
 {
@@ -16,7 +16,7 @@ public sealed partial class CommandTests
     {
         foreach (var block in new Page(name).Blocks.Where(block => block.Language is "sh" or "console"))
         {
-            // In a session, the other lines are output.
+            // In a console block, lines without a prompt are output.
             var lines = block.Language == "sh"
                 ? block.Lines
                 : block.Lines.Where(line => line.StartsWith("$ ", StringComparison.Ordinal)).Select(line => line[2..]);
@@ -52,7 +52,7 @@ public sealed partial class CommandTests
     private static IEnumerable<string> OptionsOf(Command command) =>
         CommandLine.Build().Options.Concat(command.Options).SelectMany(option => option.Aliases.Prepend(option.Name));
 
-    /// <summary>Returns the arguments of the command <c>aq</c>, also if <c>dotnet run</c> starts it; null for other programs.</summary>
+    /// <summary>Returns the arguments passed to <c>aq</c>, directly or through <c>dotnet run</c>; null for other programs.</summary>
     private static string[]? ArgumentsOf(string[] command) => command switch
     {
         ["aq", .. var arguments] => arguments,
@@ -66,7 +66,7 @@ public sealed partial class CommandTests
         return MisspelledOptions.Find(parsed) ?? (parsed.Errors is [var first, ..] ? first.Message : null);
     }
 
-    /// <summary>Returns the files of this repository that a command for <c>dotnet</c> names, but that do not exist.</summary>
+    /// <summary>Returns the repository paths in a <c>dotnet</c> command that do not exist.</summary>
     private static IEnumerable<string> MissingPaths(string[] command) =>
         command is ["dotnet", ..]
             ? command.Where(word => ProjectPath().IsMatch(word) && !Path.Exists(Path.Combine(Repository.Root, word)))

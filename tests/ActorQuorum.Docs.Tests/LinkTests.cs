@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>The links between the pages, and from the code to the pages and back.</summary>
+/// <summary>Checks the links between pages, from pages to code, and from code to pages.</summary>
 [Trait("Issue", "18.6")]
 public sealed partial class LinkTests
 {
@@ -10,7 +10,7 @@ public sealed partial class LinkTests
 
     [Theory]
     [MemberData(nameof(Page.Names), MemberType = typeof(Page))]
-    public void Every_relative_link_leads_to_a_file_and_a_heading(string name)
+    public void Every_relative_link_points_to_an_existing_file_and_heading(string name)
     {
         var page = new Page(name);
         foreach (var (_, target) in page.Links)
@@ -23,7 +23,7 @@ public sealed partial class LinkTests
 
     [Theory]
     [MemberData(nameof(Page.Names), MemberType = typeof(Page))]
-    public void A_linked_source_file_contains_the_type_and_the_method_that_the_link_names(string name)
+    public void A_linked_source_file_contains_the_type_and_member_in_the_link_text(string name)
     {
         var page = new Page(name);
         foreach (var (text, target) in page.Links)
@@ -37,7 +37,7 @@ public sealed partial class LinkTests
     }
 
     [Fact]
-    public void Every_source_file_that_a_page_names_exists()
+    public void Every_source_file_mentioned_in_the_docs_exists()
     {
         var files = Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories).Where(file => !IsBuilt(file))
             .Select(Path.GetFileName).ToHashSet();
@@ -49,7 +49,7 @@ public sealed partial class LinkTests
     }
 
     [Fact]
-    public void The_map_lists_every_page()
+    public void The_index_lists_every_page()
     {
         var map = new Page(Map);
         var listed = map.Links.Select(link => Resolve(map, link.Target).File).ToHashSet();
@@ -58,7 +58,7 @@ public sealed partial class LinkTests
     }
 
     [Fact]
-    public void Every_page_and_heading_that_the_code_names_exists()
+    public void Every_page_and_heading_mentioned_in_the_code_exists()
     {
         string[] folders = ["src", "tests", "samples", "config"];
         string[] types = [".cs", ".conf", ".proto", ".props", ".csproj", ".txt"];
@@ -86,7 +86,7 @@ public sealed partial class LinkTests
     private static bool HasHeading(Page page, string heading) =>
         page.Prose.Split('\n').Any(line => line.StartsWith('#') && line.TrimStart('#').Trim() == heading);
 
-    /// <summary>Returns the path from the root of the repository, and the anchor.</summary>
+    /// <summary>Returns the path relative to the repository root, and the anchor.</summary>
     private static (string File, string Anchor) Resolve(Page page, string target)
     {
         var parts = target.Split('#');
@@ -104,7 +104,7 @@ public sealed partial class LinkTests
     [GeneratedRegex(@"`(?<file>[\w.]+\.cs)`")]
     private static partial Regex FileName();
 
-    // A page, and perhaps a heading in quotes: (docs/storage.md, "Record"). A comment can continue on the next line.
+    // A page with an optional quoted heading: (docs/storage.md, "Record"). The heading may be on the next line.
     [GeneratedRegex("""(?<page>docs/[\w/-]+\.md)(,[\s/#*]+"(?<heading>[^"]+)")?""")]
     private static partial Regex PageInCode();
 }

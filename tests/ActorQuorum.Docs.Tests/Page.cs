@@ -2,11 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>A Markdown page for readers of the project.</summary>
-/// <param name="Name">The path from the root of the repository.</param>
+/// <summary>A Markdown page, identified by its path relative to the repository root.</summary>
 internal sealed partial record Page(string Name)
 {
-    /// <summary>The documentation, the pages in the root of the repository, the templates, and the page of the packages.</summary>
+    /// <summary>The documentation, the pages in the repository root, the GitHub templates and the package README.</summary>
     public static IReadOnlyList<Page> All { get; } =
     [
         .. Directory.EnumerateFiles(Repository.Root, "*.md")
@@ -19,7 +18,6 @@ internal sealed partial record Page(string Name)
 
     public string FullPath => Path.Combine(Repository.Root, Name);
 
-    /// <summary>All code blocks.</summary>
     public IEnumerable<CodeBlock> Blocks
     {
         get
@@ -44,20 +42,20 @@ internal sealed partial record Page(string Name)
                 }
             }
 
-            block.ShouldBeNull($"{Name} has a code block without an end");
+            block.ShouldBeNull($"{Name} has an unclosed code block");
         }
     }
 
     /// <summary>The text without code blocks.</summary>
     public string Prose => CodeBlocks().Replace(File.ReadAllText(FullPath), "");
 
-    /// <summary>The links to files of the repository, and to headings.</summary>
+    /// <summary>The relative links. External URLs are excluded.</summary>
     public IEnumerable<(string Text, string Target)> Links =>
         from Match link in Link().Matches(Prose)
         where !link.Groups["target"].Value.Contains("://", StringComparison.Ordinal)
         select (link.Groups["text"].Value, link.Groups["target"].Value);
 
-    /// <summary>The anchors of the headings, as GitHub makes them: lower case, and words joined by hyphens.</summary>
+    /// <summary>The anchors of the headings, as GitHub generates them: lowercase, with words joined by hyphens.</summary>
     public IEnumerable<string> Anchors =>
         from line in Prose.Split('\n')
         where line.StartsWith('#')
@@ -81,16 +79,11 @@ internal sealed partial record Page(string Name)
     private static partial Regex Punctuation();
 }
 
-/// <summary>A code block in a page.</summary>
-/// <param name="Place">The page and the line, for errors.</param>
-/// <param name="Language">The word after the fence.</param>
-/// <param name="Indent">The spaces before the fence.</param>
-/// <param name="Lines">The code.</param>
+/// <summary>A fenced code block. <paramref name="Place"/> is its page and line number, for failure messages.</summary>
 internal sealed record CodeBlock(string Place, string Language, int Indent, List<string> Lines)
 {
     public string Text => string.Join('\n', Lines) + "\n";
 
-    /// <summary>Returns the blocks of all pages in some languages.</summary>
     public static IEnumerable<CodeBlock> In(params string[] languages) =>
         Page.All.SelectMany(page => page.Blocks).Where(block => languages.Contains(block.Language));
 }

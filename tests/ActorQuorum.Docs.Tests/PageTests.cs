@@ -1,6 +1,5 @@
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>The form of the pages.</summary>
 [Trait("Issue", "18.4")]
 public sealed class PageTests
 {
@@ -9,7 +8,7 @@ public sealed class PageTests
 
     [Theory]
     [MemberData(nameof(Documentation))]
-    public void A_page_says_first_who_it_is_for(string name)
+    public void A_page_starts_with_its_audience(string name)
     {
         var firstParagraph = new Page(name).Prose.Split("\n\n")[1];
         firstParagraph.ShouldMatch(@"^This (page|guide)\b.*\bfor\b", name);
@@ -19,6 +18,6 @@ public sealed class PageTests
     public void The_README_is_short() => File.ReadLines(new Page("README.md").FullPath).Count().ShouldBeLessThan(120);
 
     [Fact]
-    public void Every_code_block_names_its_language() =>
+    public void Every_code_block_specifies_its_language() =>
         Page.All.SelectMany(page => page.Blocks).Where(block => block.Language.Length == 0).Select(block => block.Place).ShouldBeEmpty();
 }

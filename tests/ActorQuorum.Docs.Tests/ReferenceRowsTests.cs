@@ -11,7 +11,7 @@ public sealed partial class ReferenceRowsTests
 
     [Theory]
     [MemberData(nameof(Systems))]
-    public void Each_row_is_listed_once_and_names_a_test_or_is_open(string system, int rows)
+    public void Each_row_is_listed_once_and_has_a_test_or_is_marked_open(string system, int rows)
     {
         var found = Rows().Where(row => row.Name.StartsWith(system + "-", StringComparison.Ordinal)).ToArray();
 
@@ -19,7 +19,7 @@ public sealed partial class ReferenceRowsTests
         foreach (var (name, shownBy) in found)
         {
             var isShownOrOpen = shownBy.Contains("**open**", StringComparison.Ordinal) || TestClass().IsMatch(shownBy);
-            isShownOrOpen.ShouldBeTrue($"{name} names no test and is not open");
+            isShownOrOpen.ShouldBeTrue($"{name} lists no test and is not marked open");
         }
     }
 
@@ -35,7 +35,7 @@ public sealed partial class ReferenceRowsTests
     }
 
     [Fact]
-    public void Each_row_with_a_test_is_not_open()
+    public void No_row_with_a_test_is_marked_open()
     {
         var open = Rows().Where(row => row.ShownBy == "**open**").Select(row => row.Name).ToHashSet();
         var claimed = Directory.EnumerateFiles(Path.Combine(Repository.Root, "tests"), "*.cs", SearchOption.AllDirectories)

@@ -8,7 +8,7 @@ namespace ActorQuorum.Docs.Tests;
 [Trait("Issue", "18.6")]
 public sealed class SettingTests
 {
-    /// <summary>The required settings. The snippet follows, and can override them.</summary>
+    /// <summary>The required settings. The snippet is appended, so it can override them.</summary>
     private const string Node = """
         actorquorum { node.name = n1, cluster { id = docs, members.n1 { peer = "127.0.0.1:7101", client = "127.0.0.1:2391" } } }
 

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>Splits a line for a shell into commands. It knows quotes, comments, pipes and <c>&amp;&amp;</c>, which the pages use.</summary>
+/// <summary>Splits a shell line into commands. Supports quotes, comments, pipes and <c>&amp;&amp;</c>.</summary>
 internal static class ShellLine
 {
     /// <summary>Returns the words of each command.</summary>

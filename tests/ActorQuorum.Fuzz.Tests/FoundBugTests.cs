@@ -9,11 +9,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Fuzz.Tests;
 
-/// <summary>Inputs that a decoder did not handle when they were found.</summary>
+/// <summary>Regression tests for inputs that the fuzzer found.</summary>
 public sealed class FoundBugTests
 {
     [Fact]
-    public async Task Half_a_JSON_literal_before_an_empty_segment_is_refused()
+    public async Task A_partial_JSON_literal_before_an_empty_segment_is_rejected()
     {
         var first = new Segment("n"u8.ToArray());
         var body = new ReadOnlySequence<byte>(first, 0, first.AddEmpty(), 0);

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.Fuzz.Tests;
 
-/// <summary>Short runs without code coverage. docs/proof.md has the results of longer runs.</summary>
+/// <summary>Short runs without coverage guidance. docs/proof.md has the results of longer runs.</summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int Inputs = 10_000;
@@ -13,11 +13,11 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Decoders))]
-    public void The_same_changed_inputs_are_decoded_or_refused(string decoder) => Run(decoder, seed: 1);
+    public void Inputs_mutated_with_a_fixed_seed_are_decoded_or_rejected(string decoder) => Run(decoder, seed: 1);
 
     [Theory]
     [MemberData(nameof(Decoders))]
-    public void New_changed_inputs_are_decoded_or_refused(string decoder) => Run(decoder, Random.Shared.Next());
+    public void Inputs_mutated_with_a_random_seed_are_decoded_or_rejected(string decoder) => Run(decoder, Random.Shared.Next());
 
     private void Run(string decoder, int seed)
     {

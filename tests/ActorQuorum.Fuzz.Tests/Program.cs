@@ -7,7 +7,7 @@ const string Instrumented = "--instrumented";
 var timeout = TimeSpan.FromSeconds(30);
 if (args is [] or [Instrumented])
 {
-    Console.WriteLine("Usage: NUMBER-OF-INPUTS [START-OF-A-DECODER-NAME], for example: 1000000 log");
+    Console.WriteLine("Usage: NUMBER-OF-INPUTS [DECODER-NAME-PREFIX], for example: 1000000 log");
     return 2;
 }
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>Waits for the work of other threads.</summary>
+/// <summary>Waits, with a deadline, for work on other threads.</summary>
 internal static class Eventually
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);

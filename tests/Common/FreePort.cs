@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>Ports on which nobody listens. They come from <see cref="Loopback"/>, so each is given once.</summary>
+/// <summary>Finds unused ports. They come from <see cref="Loopback"/>, so no port is returned twice.</summary>
 internal static class FreePort
 {
     public static int Tcp() => IPEndPoint.Parse(Loopback.FreeAddress()).Port;
@@ -20,7 +20,7 @@ internal static class FreePort
             }
             catch (SocketException)
             {
-                // Another program listens there.
+                // The port is in use. Try the next port.
             }
         }
     }

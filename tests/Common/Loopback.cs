@@ -5,14 +5,14 @@ namespace ActorQuorum.Tests.Common;
 
 internal static class Loopback
 {
-    // Below the ports of outgoing connections. One of those could take the port before the node does.
+    // Stay below the ephemeral port range. Otherwise an outgoing connection could take the port before the node binds to it.
     private const int First = 10_000;
     private const int Count = 22_000;
 
-    // Several test projects run at the same time, so each process begins at another port.
+    // Several test projects run at the same time, so each process starts at a different port.
     private static int s_last = Environment.ProcessId * 401;
 
-    /// <summary>Returns host and port where nobody listens. No other caller gets this port.</summary>
+    /// <summary>Returns an unused loopback address as host:port. No other caller in this process gets the same port.</summary>
     public static string FreeAddress()
     {
         while (true)
@@ -26,7 +26,7 @@ internal static class Loopback
             }
             catch (SocketException)
             {
-                // Another program listens there.
+                // The port is in use. Try the next port.
             }
         }
     }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>A clock that advances only on request. Its timers fire then.</summary>
+/// <summary>A clock that moves, and fires its timers, only when the test advances it.</summary>
 internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock gate = new();

@@ -6,8 +6,8 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Leases;
 
 /// <summary>
-/// One request to acquire a lease. Akka.Cluster treats a refusal as final, and can then shut down all nodes. Therefore, the request is retried while the
-/// quorum elects a leader, and waits while the holder seems to be dead.
+/// A request to acquire a lease. Akka.Cluster treats a denied lease as final and may respond by shutting down all nodes.
+/// The request therefore retries while the quorum elects a leader, and waits for the lease to expire if the holder appears dead.
 /// </summary>
 /// <param name="locks">The locks of the actor system.</param>
 /// <param name="name">The name of the lock.</param>
@@ -17,22 +17,22 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
 
-    // A refused request fails again until the problem is solved.
+    // Retry refused requests less often, because they keep failing until the cause is fixed.
     private static readonly TimeSpan s_refusedPause = TimeSpan.FromSeconds(1);
 
     // A free lock is acquired within this time, so the common case needs no further requests.
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(200);
 
-    // The remaining time of a lease is in whole seconds. After this pause, it is lower unless the holder has renewed the lease.
+    // A lease's remaining time is reported in whole seconds, so it takes over a second to tell whether the holder has renewed it.
     private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1.1);
 
-    // A new leader restarts the time of all leases, which looks like one renewal.
+    // A new leader resets the timers of all leases, which looks like a renewal. Only a second renewal proves that the holder is alive.
     private const int Renewals = 2;
 
     private bool _isWarned;
 
     /// <summary>Acquires the lock.</summary>
-    /// <returns>The lock. Null if another process holds it, or if the request was cancelled.</returns>
+    /// <returns>The lock, or null if another process holds it or the request was cancelled.</returns>
     /// <exception cref="LeaseTimeoutException">The quorum did not answer in time. The lock is not held.</exception>
     public async Task<QuorumLock?> RunAsync(CancellationToken cancellationToken)
     {
@@ -65,7 +65,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (QuorumException error) when (error.Error is QuorumError.NoSpace or QuorumError.Refused or QuorumError.NotAMember)
             {
-                if (!_isWarned) log?.Warning("The lease {0} cannot be acquired, and is requested again every second: {1}", Uri.UnescapeDataString(name), error.Message);
+                if (!_isWarned)
+                    log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
                 _isWarned = true;
                 await Task.Delay(s_refusedPause, end).ConfigureAwait(false);
             }
@@ -77,8 +78,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     }
 
     /// <summary>
-    /// Returns true when another process holds the lock and still renews it. Returns false when the lock stays free. In this case, the request was lost
-    /// with an earlier leader, and must be retried.
+    /// Returns true if another process holds the lock and keeps renewing it. Returns false if the lock stays free, which means that
+    /// the request was lost during a leader change and must be retried.
     /// </summary>
     private async Task<bool> IsRefusedAsync(CancellationToken end)
     {
@@ -112,7 +113,10 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (Exception error) when (error is QuorumException or OperationCanceledException && !end.IsCancellationRequested)
             {
-                throw new LeaseTimeoutException($"the quorum did not answer within {timeout.TotalSeconds} s, so the lease {Uri.UnescapeDataString(name)} was not acquired", error);
+                throw new LeaseTimeoutException(
+                    $"the quorum did not answer within {timeout.TotalSeconds} s, "
+                    + $"so the lease {Uri.UnescapeDataString(name)} was not acquired",
+                    error);
             }
         }
     }

@@ -7,17 +7,18 @@ using Akka.Coordination;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// A lease for Akka.Coordination that the quorum grants. Register it with <c>WithQuorumLease</c>. The split-brain resolver, cluster singletons and
-/// cluster sharding then create it by name.
+/// An Akka.Coordination lease backed by the quorum. Register it with <c>WithQuorumLease</c>. The split-brain resolver, cluster
+/// singletons and cluster sharding then create it by name.
 /// </summary>
 /// <remarks>
-/// The owner is the actor system itself, not its address. A process that restarts on the same port must therefore wait until its old leases expire.
+/// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its
+/// old leases expire.
 /// </remarks>
 #pragma warning disable CA1001 // Akka.Coordination does not dispose leases, and the fields hold only memory.
 public sealed class QuorumLease : Lease
 #pragma warning restore CA1001
 {
-    // Actors pipe the result of Acquire to themselves. They must not be told of a loss before this result arrives.
+    // Actors pipe the result of Acquire to themselves. This delay keeps a loss notification from overtaking that result.
     private static readonly TimeSpan s_resultFirst = TimeSpan.FromMilliseconds(100);
 
     private readonly ExtendedActorSystem _system;
@@ -37,7 +38,7 @@ public sealed class QuorumLease : Lease
         ArgumentNullException.ThrowIfNull(settings);
         _system = system;
 
-        // Lease names contain actor paths, and a lock named a/b would also block the lock a. So replace the slashes.
+        // Escape slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".
         _lock = settings.LeaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
     }
 
@@ -45,26 +46,30 @@ public sealed class QuorumLease : Lease
     public override Task<bool> Acquire() => Acquire(static _ => { });
 
     /// <summary>
-    /// Acquires the lease, or returns true if this object already holds it. The request is retried while the quorum elects a leader. If the holder no
-    /// longer renews the lease, the request waits until the lease expires.
+    /// Acquires the lease, or returns true if this instance already holds it. The request is retried while the quorum elects a leader.
+    /// If the current holder has stopped renewing the lease, the request waits until the lease expires.
     /// </summary>
-    /// <param name="leaseLostCallback">Called if the lease is lost later. A release does not call it.</param>
-    /// <returns>True if this object holds the lease. False if another owner holds it, or if <see cref="Release"/> was called in the meantime.</returns>
+    /// <param name="leaseLostCallback">Called if the lease is lost later. It is not called when the lease is released.</param>
+    /// <returns>
+    /// True if this instance holds the lease. False if another owner holds it, or if <see cref="Release"/> was called in the meantime.
+    /// </returns>
     /// <exception cref="LeaseException">The quorum did not answer in time. The lease is not held.</exception>
     public override Task<bool> Acquire(Action<Exception> leaseLostCallback)
     {
         var release = Volatile.Read(ref _release).Token;
 
-        // Requests run in the order of their calls.
+        // Join the queue synchronously, so that requests run in call order.
         var turn = _turn.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.
         return Task.Run(() => AcquireAsync(leaseLostCallback, turn, release));
     }
 
-    /// <summary>Releases the lease, and cancels a request of this object that still waits for it.</summary>
+    /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
     /// <returns>Always true. Other owners can now acquire the lease.</returns>
-    /// <exception cref="LeaseException">The quorum did not answer in time. The lease is released when it answers, or when the lease expires.</exception>
+    /// <exception cref="LeaseException">
+    /// The quorum did not answer in time. The lease is released once the quorum answers, or else it expires.
+    /// </exception>
     public override Task<bool> Release()
     {
         var release = Interlocked.Exchange(ref _release, new());
@@ -125,7 +130,7 @@ public sealed class QuorumLease : Lease
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {
-            throw new LeaseTimeoutException($"the quorum did not answer, so the lease {Settings.LeaseName} is released later", error);
+            throw new LeaseTimeoutException($"the quorum did not answer, so the lease {Settings.LeaseName} will be released later", error);
         }
         finally
         {

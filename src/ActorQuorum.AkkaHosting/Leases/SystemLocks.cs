@@ -5,8 +5,8 @@ using Akka.Actor;
 namespace ActorQuorum.AkkaHosting.Leases;
 
 /// <summary>
-/// The locks that implement the leases of an actor system. All leases with the same time to live share one keep-alive. The locks are released after the
-/// system has terminated, because its actors can use them until then.
+/// The locks that implement an actor system's leases. All leases with the same time to live share one keep-alive.
+/// The locks are released only after the system has terminated, because its actors may rely on them until then.
 /// </summary>
 internal sealed class SystemLocks : IExtension
 {
@@ -24,7 +24,10 @@ internal sealed class SystemLocks : IExtension
     public static QuorumLocks Of(ActorSystem system, TimeSpan timeToLive)
     {
         var all = system.WithExtension<SystemLocks, Provider>();
-        return all._locks.GetOrAdd(timeToLive, static (time, system) => new(() => new(QuorumSetup.StoreOf(system), new() { TimeToLive = time })), all._system).Value;
+        return all._locks.GetOrAdd(
+            timeToLive,
+            static (time, system) => new(() => new(QuorumSetup.StoreOf(system), new() { TimeToLive = time })),
+            all._system).Value;
     }
 
     private async Task ReleaseAsync()

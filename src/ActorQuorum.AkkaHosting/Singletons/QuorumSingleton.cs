@@ -6,10 +6,6 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Singletons;
 
 /// <summary>Runs an actor while this node is the leader, and publishes its path for the proxies.</summary>
-/// <param name="system">The actor system of the program.</param>
-/// <param name="node">The node in this process.</param>
-/// <param name="name">The name of the singleton.</param>
-/// <param name="props">Creates the props from the fencing token.</param>
 internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, string name, Func<long, Props> props)
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
@@ -26,7 +22,8 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         if (node.Members.Count > 1 && address.HasLocalScope)
         {
             throw new InvalidOperationException(
-                $"The singleton '{name}' needs Akka.Remote or Akka.Cluster, because other nodes send messages to it: call WithRemoting or WithClustering.");
+                $"The singleton '{name}' needs Akka.Remote or Akka.Cluster, because other nodes send messages to it: "
+                + "call WithRemoting or WithClustering.");
         }
 
         var singleton = new QuorumSingleton(system, node, name, props);
@@ -50,7 +47,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 await RunAsync(role, leading).ConfigureAwait(false);
                 if (leading.IsCancellationRequested) return;
             }
-#pragma warning disable CA1031 // The error of one singleton must not stop the program.
+#pragma warning disable CA1031 // A failing singleton must not stop the program.
             catch (Exception error) when (error is not OperationCanceledException || !leading.IsCancellationRequested)
 #pragma warning restore CA1031
             {
@@ -72,11 +69,12 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
             var path = actor.Path.ToSerializationFormatWithAddress(((ExtendedActorSystem)system).Provider.DefaultAddress);
             revision = await PublishAsync(new(role.Term, path), leading).ConfigureAwait(false);
             await stopped.WaitAsync(leading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!leading.IsCancellationRequested) _log.Warning("The singleton {0} has stopped itself. It starts again in {1} s", name, s_restartPause.TotalSeconds);
+            if (!leading.IsCancellationRequested)
+                _log.Warning("The singleton {0} has stopped itself. Restarting it in {1} s", name, s_restartPause.TotalSeconds);
         }
         finally
         {
-            // This stops the actor after its current message. Waiting messages are not handled.
+            // The actor finishes its current message. Messages still in its mailbox are not processed.
             system.Stop(actor);
             await stopped.ConfigureAwait(false);
         }
@@ -84,7 +82,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         await WithdrawAsync(revision).ConfigureAwait(false);
     }
 
-    /// <summary>Stores where the singleton runs, but never overwrites the entry of a later leader.</summary>
+    /// <summary>Stores the singleton's location, but never overwrites an entry written by a later leader.</summary>
     private async Task<long> PublishAsync(SingletonPlace place, CancellationToken leading)
     {
         while (true)
@@ -94,26 +92,30 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 var entry = await node.Store.GetAsync(_key, cancellationToken: leading).ConfigureAwait(false);
                 if (SingletonPlace.From(entry) is not { } known || known.Term <= place.Term)
                 {
-                    var written = await node.Store.CompareAndSetAsync(_key, entry?.ModRevision ?? 0, place.ToString(), leading).ConfigureAwait(false);
+                    var written = await node.Store.CompareAndSetAsync(_key, entry?.ModRevision ?? 0, place.ToString(), leading)
+                        .ConfigureAwait(false);
                     if (written.IsCommitted) return written.Revision;
                 }
             }
             catch (QuorumException error) when (error.Error != QuorumError.Stopped)
             {
-                _log.Debug("Retrying to publish the path of the singleton {0}: {1}", name, error.Message);
+                _log.Debug("Could not publish the path of the singleton {0}, retrying: {1}", name, error.Message);
             }
 
             await Task.Delay(s_retryPause, leading).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Deletes the entry, so that the proxies buffer their messages. Errors do no harm, because the next leader overwrites the entry.</summary>
+    /// <summary>
+    /// Deletes the entry, so that the proxies start buffering. A failure is harmless, because the next leader overwrites the entry.
+    /// </summary>
     private async Task WithdrawAsync(long revision)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
         try
         {
-            await node.Store.CommitAsync(new StoreTransaction().WhenUnchanged(_key, revision).Delete(_key), timeout.Token).ConfigureAwait(false);
+            await node.Store.CommitAsync(new StoreTransaction().WhenUnchanged(_key, revision).Delete(_key), timeout.Token)
+                .ConfigureAwait(false);
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {

@@ -4,8 +4,8 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
-/// <summary>Forwards messages to a singleton, on whichever node it runs. It keeps some messages while there is no singleton.</summary>
-#pragma warning disable CA1001 // Akka does not dispose actors. PostStop ends the tasks, and the token source holds nothing but memory.
+/// <summary>Forwards messages to a singleton on any node, and buffers a limited number while no singleton is running.</summary>
+#pragma warning disable CA1001 // Akka does not dispose actors. PostStop cancels the tasks, and the token source holds only memory.
 internal sealed class SingletonProxy : UntypedActor
 #pragma warning restore CA1001
 {
@@ -51,7 +51,7 @@ internal sealed class SingletonProxy : UntypedActor
         }
     }
 
-    /// <summary>The singleton belongs to the leader of one term. In any other term, wait until the next one has started.</summary>
+    /// <summary>A location is valid only in the term that published it. In any other term, the proxy waits for a new singleton.</summary>
     private void Resolve()
     {
         _singleton = _place is not null && _role is { Leader: not null } && _place.Term == _role.Term
@@ -66,7 +66,7 @@ internal sealed class SingletonProxy : UntypedActor
         {
             var (oldest, sender) = _waiting.Dequeue();
             Context.System.DeadLetters.Tell(new DeadLetter(oldest, sender, Self));
-            _log.Warning("There is no singleton, and {0} messages wait for it. The oldest is dropped", MaxWaiting);
+            _log.Warning("No singleton is running and the buffer of {0} messages is full. Dropping the oldest message", MaxWaiting);
         }
 
         _waiting.Enqueue((message, Sender));
@@ -90,10 +90,11 @@ internal sealed class SingletonProxy : UntypedActor
         {
             try
             {
-                // This node's own state is enough: the watch continues from it.
-                var page = await _node.Store.RangeAsync(StoreRange.Of(_key), 1, Consistency.Serializable, _stopping.Token).ConfigureAwait(false);
+                // A stale local read is fine, because the watch delivers all later changes.
+                var range = StoreRange.Of(_key);
+                var page = await _node.Store.RangeAsync(range, 1, Consistency.Serializable, _stopping.Token).ConfigureAwait(false);
                 self.Tell(new PlaceChanged(SingletonPlace.From(page.Entries is [var entry] ? entry : null)));
-                await foreach (var changes in _node.Store.WatchAsync(StoreRange.Of(_key), page.Revision + 1, _stopping.Token).ConfigureAwait(false))
+                await foreach (var changes in _node.Store.WatchAsync(range, page.Revision + 1, _stopping.Token).ConfigureAwait(false))
                     self.Tell(new PlaceChanged(SingletonPlace.From(changes.Changes[^1].Entry)));
             }
             catch (Exception error) when (error is QuorumException or CompactedException)

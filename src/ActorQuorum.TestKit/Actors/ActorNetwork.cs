@@ -5,31 +5,25 @@ using Akka.Actor;
 namespace ActorQuorum.TestKit.Actors;
 
 /// <summary>Delivers messages between the actors of simulated systems: at most once, and in order on each link, like Akka.Remote.</summary>
-/// <param name="simulation">The simulation that runs the systems.</param>
-/// <param name="fail">Stops the simulation with an error.</param>
 internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 {
     private readonly Dictionary<string, SimulatedSystem> _systems = new(StringComparer.Ordinal);
 
-    /// <summary>Latency, losses and cuts.</summary>
     public Links<string> Links { get; } = new(simulation);
 
-    /// <summary>Whether messages pass through the serializers of their systems.</summary>
     public bool SerializesMessages { get; set; } = true;
 
     public IEnumerable<SimulatedSystem> Systems => _systems.Values;
 
     public void Fail(string error) => fail(error);
 
-    /// <summary>Adds a system.</summary>
-    /// <exception cref="ArgumentException">A system with this name already exists.</exception>
     public void Add(SimulatedSystem system)
     {
         if (!_systems.TryAdd(system.Name, system))
             throw new ArgumentException($"a system named {system.Name} was already started: use Restart, or another name");
     }
 
-    /// <summary>Sends a message from the system that is running now. A message from the test arrives at once.</summary>
+    /// <summary>Sends a message from the currently running system. A message from the test arrives without delay.</summary>
     public void Send(ActorPath to, object message, IActorRef? sender)
     {
         var source = SimulatedProcess.Running?.System.Name;
@@ -66,7 +60,8 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 
     private object? Pack(object message, string what) => Try(() => SerializesMessages ? SerializedMessage.Pack(message) : message, what);
 
-    private object? Deserialize(object message, string what) => Try(() => message is SerializedMessage parcel ? parcel.Deserialize() : message, what);
+    private object? Deserialize(object message, string what) =>
+        Try(() => message is SerializedMessage parcel ? parcel.Deserialize() : message, what);
 
     private object? Try(Func<object> convert, string what)
     {
@@ -74,7 +69,7 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         {
             return convert();
         }
-#pragma warning disable CA1031 // A serializer can throw any exception, and the test must get it.
+#pragma warning disable CA1031 // A serializer can throw any exception, and it must be reported to the test.
         catch (Exception cause)
 #pragma warning restore CA1031
         {

@@ -7,10 +7,10 @@ namespace ActorQuorum.TestKit.Actors;
 /// <summary>Reads the state of a mailbox, which Akka does not expose.</summary>
 internal static class AkkaInternals
 {
-    /// <summary>Returns the path of the actor that a mailbox belongs to, or null if this is other work of a dispatcher.</summary>
+    /// <summary>Returns the path of the actor that owns a mailbox, or null if the work item is not a mailbox.</summary>
     public static ActorPath? PathOf(IRunnable? work) => work is Mailbox mailbox ? Actor(mailbox)?.Self.Path : null;
 
-    /// <summary>Whether the actor handles no messages now, because its async handler or its supervisor has not finished.</summary>
+    /// <summary>Whether the actor is suspended, waiting for its async handler or its supervisor.</summary>
     public static bool IsWaiting(Mailbox mailbox) => IsSuspended(mailbox) && !IsClosed(mailbox);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Actor")]

@@ -13,7 +13,7 @@ internal sealed class NetworkActorRef(ActorNetwork network, ActorPath path) : Mi
 
     public override bool IsLocal => false;
 
-    /// <summary>The provider of the system that uses this reference: Akka's Ask creates the receiver of the answer there.</summary>
+    /// <summary>The calling system's provider, in which Akka's Ask creates the temporary actor that receives the reply.</summary>
     public override IActorRefProvider Provider =>
         SimulatedProcess.Running is { } process
             ? ((ExtendedActorSystem)process.System).Provider

@@ -65,7 +65,7 @@ internal sealed class SystemRefProvider(string name, Settings settings, EventStr
         if (IsForeign(actorPath.Address)) return new NetworkActorRef(Network!, actorPath);
         if (actorPath is RootActorPath) return RootGuardian;
 
-        // A path with a number identifies one actor, but not a later one with the same name.
+        // A path with a UID identifies one specific actor. It must not resolve to a later actor with the same name.
         var found = _local.ResolveActorRef(actorPath);
         return actorPath.Uid == ActorCell.UndefinedUid || found.Path.Uid == actorPath.Uid ? found : DeadLetters;
     }

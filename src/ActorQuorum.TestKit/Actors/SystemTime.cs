@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Actors;
 
-/// <summary>The clock of the system that uses it. Its timers end with the process of that system.</summary>
+/// <summary>Delegates to the clock of the currently running system. Timers are cancelled when that system's process exits.</summary>
 internal sealed class SystemTime(Simulation simulation) : TimeProvider
 {
     private readonly NodeClock _outside = new(simulation);

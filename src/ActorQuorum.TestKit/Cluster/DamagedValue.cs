@@ -13,7 +13,10 @@ internal static class DamagedValue
 
     public const string Intact = "intact";
 
-    /// <summary>Flips a bit in the newest value of a key. A second flip restores it. Nodes share the arrays of values, so this replaces the version.</summary>
+    /// <summary>
+    /// Flips a bit in the newest value of a key. A second flip restores the value. The version is replaced rather than changed in
+    /// place, because simulated nodes share value arrays.
+    /// </summary>
     public static void FlipBit(KeyValueStore store, string key)
     {
         var bytes = Encoding.UTF8.GetBytes(key);
@@ -26,13 +29,15 @@ internal static class DamagedValue
         if (intact.Older is { } older) slot.Newest.RestorePast(older);
     }
 
-    /// <summary>Restores the value of <see cref="Key"/>. A damaged node also writes it to its snapshots.</summary>
+    /// <summary>
+    /// Restores the value of <see cref="Key"/>. This is needed because the damage also ends up in a node's snapshots.
+    /// </summary>
     public static void Repair(KeyValueStore store)
     {
         if (Read(store, Key) is { } value && value != Intact) FlipBit(store, Key);
     }
 
-    /// <summary>Returns the newest value of a key, or null. An alarm can forbid queries, so this reads the memory.</summary>
+    /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>
         store.Held.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
 }

@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Linearizability.Models;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>A client that sends one request after another, with pauses, to random nodes and with random keys.</summary>
+/// <summary>A client that sends requests for random keys to random nodes, one at a time, with pauses in between.</summary>
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanBreak, List<Operation<KeyValueInput, KeyValueOutput>> history)
 {
@@ -14,13 +14,12 @@ internal sealed class SimulatedClient(
     private readonly string?[] _lastSeen = new string?[Keys];
     private int _values;
 
-    /// <summary>The only node that it uses, which left its cluster to run alone; null to use all nodes of the cluster.</summary>
+    /// <summary>The solo node that receives all requests, or null to use all nodes of the cluster.</summary>
     public SimulatedNode? SoloNode { get; init; }
 
-    /// <summary>The prefix of its keys and values, which distinguishes them from those of another cluster.</summary>
+    /// <summary>A prefix that distinguishes this client's keys and values from those written to another cluster.</summary>
     public string Mark { get; init; } = "";
 
-    /// <summary>Whether it starts no more operations.</summary>
     public bool IsStopped { get; set; }
 
     public bool IsBusy { get; private set; }
@@ -47,8 +46,8 @@ internal sealed class SimulatedClient(
     }
 
     /// <summary>
-    /// Chooses a node. For every other operation, this is a node that considers itself the leader. It may have been deposed without knowing
-    /// it.
+    /// Chooses a node. Half of the time, this prefers a node that considers itself the leader, because that node may have been
+    /// deposed without knowing it.
     /// </summary>
     private SimulatedNode Choose()
     {
@@ -81,7 +80,10 @@ internal sealed class SimulatedClient(
         _ => cluster.CompareAndSet(node, input.Key, input.Expected, input.Value!, TimeoutSeconds),
     };
 
-    /// <summary>Removes an operation that certainly had no effect from the history. One that may have an effect stays open.</summary>
+    /// <summary>
+    /// Records an operation in the history. An operation that definitely had no effect is omitted. An operation whose outcome is
+    /// unknown is recorded without a return time.
+    /// </summary>
     private void End(SimulatedNode asked, SimulatedRequest request, KeyValueInput input, int key, TimeSpan called)
     {
         IsBusy = false;

@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Damaged memory, and its repair.</content>
+/// <content>Memory corruption and repair.</content>
 public sealed partial class SimulatedCluster
 {
     private static readonly TimeSpan s_repairTime = TimeSpan.FromMilliseconds(100);
@@ -38,7 +38,8 @@ public sealed partial class SimulatedCluster
         _simulation.After(TimeSpan.Zero, () =>
         {
             if (node.Actors != actors) return;
-            if (!HasDamage) throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} deletes its state, although it is not damaged");
+            if (!HasDamage)
+                throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} discarded an undamaged state");
             Crash(node, CrashMode.ProcessOnly);
             FillDisk(node, long.MaxValue);
             if (node.IsDurable) Reset(node);

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Cluster;
 
 public sealed partial class SimulatedCluster
 {
-    /// <summary>Ends a node's process, like kill -9 or a power failure.</summary>
+    /// <summary>Terminates a node's process, like kill -9 or a power failure.</summary>
     /// <param name="node">The node.</param>
     /// <param name="mode">The effect on bytes that were not flushed.</param>
     public void Crash(SimulatedNode node, CrashMode mode = CrashMode.LoseUnsynced)
@@ -26,7 +26,7 @@ public sealed partial class SimulatedCluster
         node.Actors?.HandOver();
     }
 
-    /// <summary>Stops a node in an orderly way: its requests end, and its log is closed.</summary>
+    /// <summary>Stops a node gracefully: pending requests are completed or failed, and the log is closed.</summary>
     /// <param name="node">The node.</param>
     public void Stop(SimulatedNode node)
     {
@@ -52,9 +52,9 @@ public sealed partial class SimulatedCluster
         node.Start();
     }
 
-    /// <summary>Stops a node's process for some time. Messages to it wait.</summary>
+    /// <summary>Suspends a node's process. Incoming messages are queued until it resumes.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="duration">The virtual time.</param>
+    /// <param name="duration">The length of the pause in virtual time.</param>
     public void Pause(SimulatedNode node, TimeSpan duration)
     {
         ArgumentNullException.ThrowIfNull(node);

@@ -5,19 +5,18 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Leases.</content>
 public sealed partial class SimulatedCluster
 {
     /// <summary>Sends a request to grant a lease.</summary>
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease; not zero.</param>
-    /// <param name="ttlSeconds">How long it lasts without a keep-alive, at least 2.</param>
+    /// <param name="ttlSeconds">The number of seconds that the lease lasts without a keep-alive; at least 2.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
     public SimulatedRequest GrantLease(SimulatedNode node, long id, long ttlSeconds, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Grant(id, ttlSeconds), timeoutSeconds);
 
-    /// <summary>Sends a request to end a lease. Its keys are deleted.</summary>
+    /// <summary>Sends a request to revoke a lease, which deletes its keys.</summary>
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
@@ -25,7 +24,10 @@ public sealed partial class SimulatedCluster
     public SimulatedRequest RevokeLease(SimulatedNode node, long id, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Revoke(id), timeoutSeconds);
 
-    /// <summary>Sends a request to renew a lease. The revision in the answer is not checked, so that errors show in the life of the lease.</summary>
+    /// <summary>
+    /// Sends a request to renew a lease. The response's revision is not checked for freshness, so a stale response shows up as a
+    /// lease that expires too early.
+    /// </summary>
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
@@ -36,7 +38,6 @@ public sealed partial class SimulatedCluster
     internal SimulatedRequest Commit(SimulatedNode node, TxnRequest request, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, request), timeoutSeconds);
 
-    /// <summary>Sends a request to read keys.</summary>
     internal SimulatedRequest Range(SimulatedNode node, RangeRequest request, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Query, Consistency.Linearizable, Command.Encode(CommandKind.Range, request), timeoutSeconds);
 }

@@ -15,11 +15,12 @@ public sealed partial class SimulatedCluster
     public IReadOnlyList<SimulatedNode> Members =>
         [.. _nodes.Where(node => node.IsRunning && (Leader is not { } leader || leader.Core.Membership.Find(node.Id) is not null))];
 
-    /// <summary>The names of the voters in the leader's configuration, in order; none without a leader.</summary>
-    public IReadOnlyList<string> Voters => [.. _nodes.Where(node => Leader?.Core.Membership.Find(node.Id) is { IsVoter: true }).Select(node => node.Name)];
+    /// <summary>The names of the voters in the leader's configuration, in order; empty if there is no leader.</summary>
+    public IReadOnlyList<string> Voters =>
+        [.. _nodes.Where(node => Leader?.Core.Membership.Find(node.Id) is { IsVoter: true }).Select(node => node.Name)];
 
-    /// <summary>Adds a new node. It is not a member and does not run yet: see <see cref="Attach"/> and <see cref="Join"/>.</summary>
-    /// <returns>The node. Its name is n and its number.</returns>
+    /// <summary>Creates a node that is not yet running or a member. See <see cref="Attach"/> and <see cref="Join"/>.</summary>
+    /// <returns>The node, which is named after its number: n4, n5 and so on.</returns>
     public SimulatedNode Add()
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(_nodes.Count, MaxNodes);
@@ -36,7 +37,7 @@ public sealed partial class SimulatedCluster
     public void Join(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} runs; crash it first");
+        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
         RequireInCluster(node);
         Note($"join {node.Name}");
         if (node.HasProcess) Crash(node);
@@ -47,29 +48,33 @@ public sealed partial class SimulatedCluster
         node.Start();
     }
 
-    /// <summary>Sends a request to add members. They vote when they have caught up.</summary>
+    /// <summary>Sends a request to add members. They become voters once they have caught up.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
-    public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) => Change(asked, new AttachMembers(NewcomersOf(newcomers), s_timeout));
+    public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) =>
+        Change(asked, new AttachMembers(NewcomersOf(newcomers), s_timeout));
 
     /// <summary>Sends a request to add learners.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
-    public SimulatedRequest AttachLearners(SimulatedNode asked, params SimulatedNode[] newcomers) => Change(asked, new AddLearners(NewcomersOf(newcomers)));
+    public SimulatedRequest AttachLearners(SimulatedNode asked, params SimulatedNode[] newcomers) =>
+        Change(asked, new AddLearners(NewcomersOf(newcomers)));
 
     /// <summary>Sends a request to turn learners into voters.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="learners">The learners.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
-    public SimulatedRequest Promote(SimulatedNode asked, params SimulatedNode[] learners) => Change(asked, new PromoteMembers([.. learners.Select(node => node.Id)]));
+    public SimulatedRequest Promote(SimulatedNode asked, params SimulatedNode[] learners) =>
+        Change(asked, new PromoteMembers([.. learners.Select(node => node.Id)]));
 
     /// <summary>Sends a request to remove members.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="members">The members.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
-    public SimulatedRequest Detach(SimulatedNode asked, params SimulatedNode[] members) => Change(asked, new DetachMembers([.. members.Select(node => node.Id)]));
+    public SimulatedRequest Detach(SimulatedNode asked, params SimulatedNode[] members) =>
+        Change(asked, new DetachMembers([.. members.Select(node => node.Id)]));
 
     /// <summary>Runs until a membership change is answered.</summary>
     /// <param name="change">The change.</param>
@@ -92,8 +97,8 @@ public sealed partial class SimulatedCluster
         && core.Membership.Members.All(member => !member.IsPending);
 
     /// <summary>
-    /// Whether another disk can be lost: all members are running and proven, none is damaged, and no change is in progress. If the cluster never
-    /// changed its members, every node is one.
+    /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none is damaged, and no
+    /// membership change is in progress. If the membership has never changed, every node counts as a member.
     /// </summary>
     internal bool MayLoseDisk
     {
@@ -103,12 +108,14 @@ public sealed partial class SimulatedCluster
             if (HasDamage) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
             return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
-                && leader.Core.Membership.Members.All(member => _nodes.Exists(node => node.Id == member.Id && node.IsRunning && node.CanVote));
+                && leader.Core.Membership.Members.All(
+                    member => _nodes.Exists(node => node.Id == member.Id && node.IsRunning && node.CanVote));
         }
     }
 
-    /// <summary>Makes the node join the cluster at its next start, instead of founding one. It knows all nodes.</summary>
-    internal void PrepareToJoin(SimulatedNode node) => node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);
+    /// <summary>Makes the node join the cluster at its next start, instead of founding one. It is given all nodes as peers.</summary>
+    internal void PrepareToJoin(SimulatedNode node) =>
+        node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);
 
     internal SimulatedRequest Change(SimulatedNode asked, MembershipChange change, double timeoutSeconds = 5)
     {
@@ -117,5 +124,6 @@ public sealed partial class SimulatedCluster
     }
 
     internal static ImmutableArray<Newcomer> NewcomersOf(IEnumerable<SimulatedNode> nodes) =>
-        [.. nodes.Select(node => node.Identity.Self).Select(self => new Newcomer(self.Id, new(self.Name, self.PeerAddress, self.ClientAddress)))];
+        [.. nodes.Select(node => node.Identity.Self)
+            .Select(self => new Newcomer(self.Id, new(self.Name, self.PeerAddress, self.ClientAddress)))];
 }

@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Cluster;
 public sealed partial class SimulatedCluster
 {
     /// <summary>Splits the network, so that nodes on different sides cannot reach each other.</summary>
-    /// <param name="sides">The names of the nodes on each side. A node on no side is alone.</param>
+    /// <param name="sides">The names of the nodes on each side. A node that is not listed is isolated.</param>
     public void Partition(params string[][] sides)
     {
         foreach (var from in _nodes)
@@ -36,12 +36,12 @@ public sealed partial class SimulatedCluster
         Network.Cut(from.Id, to.Id);
     }
 
-    /// <summary>Drops the messages for which the rule is true.</summary>
+    /// <summary>Drops the messages that match a rule.</summary>
     /// <param name="rule">The rule; null for none.</param>
     public void Drop(Func<MessageInTransit, bool>? rule) => Network.Drop = rule;
 
     /// <summary>
-    /// Delivers the Raft messages for which the rule is true twice. Forwarded requests are never duplicated, because TCP does not do that.
+    /// Duplicates the Raft messages that match a rule. Forwarded requests are never duplicated, because TCP delivers them at most once.
     /// </summary>
     /// <param name="rule">The rule; null for none.</param>
     public void Duplicate(Func<MessageInTransit, bool>? rule) => Network.Duplicate = rule;

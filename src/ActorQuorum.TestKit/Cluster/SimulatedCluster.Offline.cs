@@ -10,8 +10,9 @@ public sealed partial class SimulatedCluster
     private readonly List<SimulatedNode> _departed = [];
 
     /// <summary>
-    /// Changes the disk of a stopped node like <c>solo</c>: it becomes a cluster of one, with a new cluster id and a higher term. The old
-    /// cluster continues without it. The new cluster has its own invariants. Use the returned node for requests, crashes and restarts.
+    /// Turns a stopped node into a single-node cluster with a new cluster id and a higher term, as the <c>solo</c> command does.
+    /// The old cluster continues without the node, and the new cluster has its own invariants. Use the returned node for
+    /// requests, crashes and restarts.
     /// </summary>
     /// <param name="node">The node.</param>
     /// <returns>The only node of the new cluster. It is not started yet.</returns>
@@ -30,8 +31,8 @@ public sealed partial class SimulatedCluster
         return alone;
     }
 
-    /// <summary>Changes the disk of a stopped node like <c>reset</c>: it has no log, term or vote, and gets a new incarnation.</summary>
-    /// <param name="node">The node. One that runs alone returns to its old cluster.</param>
+    /// <summary>Clears a stopped node's log, term and vote and gives it a new incarnation, as the <c>reset</c> command does.</summary>
+    /// <param name="node">The node. A solo node returns to its old cluster.</param>
     /// <returns>The node of this cluster. It is not started yet.</returns>
     public SimulatedNode Reset(SimulatedNode node)
     {
@@ -45,7 +46,7 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>
-    /// Checks the invariants of a node that runs alone: it must keep its old entries, and its new ones must not reach another cluster.
+    /// Adds the invariants of a solo node: it must keep its old entries, and its new entries must not reach another cluster.
     /// </summary>
     private void Watch(SimulatedNode alone, SoloKeepsDurableEntries begins)
     {
@@ -65,7 +66,9 @@ public sealed partial class SimulatedCluster
 
     private static void RequireInCluster(SimulatedNode node)
     {
-        if (node.SoloNode is not null) throw new InvalidOperationException($"{node.Name} has left its cluster; reset the node that MakeSolo returned");
-        if (node.Home is { } home && home.SoloNode != node) throw new InvalidOperationException($"{node.Name} has already returned to its cluster");
+        if (node.SoloNode is not null)
+            throw new InvalidOperationException($"{node.Name} has left its cluster; reset the node that MakeSolo returned");
+        if (node.Home is { } home && home.SoloNode != node)
+            throw new InvalidOperationException($"{node.Name} has already returned to its cluster");
     }
 }

@@ -12,7 +12,7 @@ public sealed partial class SimulatedCluster
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <param name="lease">The id of the lease with which the key ends; 0 for none.</param>
+    /// <param name="lease">The id of the lease to attach the key to; 0 for none.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
     public SimulatedRequest Put(SimulatedNode node, string key, string value, double timeoutSeconds = 5, long lease = 0) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Put(key, value, lease), timeoutSeconds);
@@ -40,7 +40,7 @@ public sealed partial class SimulatedCluster
     /// <param name="processor">The processor's name.</param>
     /// <param name="payload">The payload for the handler.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered. Its result has the result of the handler.</returns>
+    /// <returns>The request. Run the cluster until it is answered. The response contains the handler's result.</returns>
     public SimulatedRequest Enqueue(SimulatedNode node, string processor, Bytes payload, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
 
@@ -62,7 +62,7 @@ public sealed partial class SimulatedCluster
         SimulatedNode node, string key, Consistency consistency = Consistency.Linearizable, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Query, consistency, StoredText.Get(key), timeoutSeconds);
 
-    /// <summary>Closes the connections to nodes that are gone. Their clients learn that the outcome is unknown.</summary>
+    /// <summary>Fails the pending requests to nodes that have stopped or restarted. Their outcome is reported as unknown.</summary>
     internal void LoseConnections()
     {
         _requests.RemoveAll(request => request.IsEnded);
@@ -71,12 +71,13 @@ public sealed partial class SimulatedCluster
 
     private long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
 
-    private SimulatedRequest Ask(SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds)
+    private SimulatedRequest Ask(
+        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds)
     {
         ArgumentNullException.ThrowIfNull(node);
 
-        // Everything that a node has applied is committed, so later linearizable answers from all nodes must include it. A node that runs
-        // alone has its own revisions.
+        // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
+        // has its own revisions.
         var latest = node.Home is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0);
         _requests.Add(request);

@@ -11,12 +11,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// A whole cluster in one thread and in virtual time, which a seed can replay. It uses the production actors, core, log and key-value
-/// store. Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at every step.
+/// Runs a whole cluster on a single thread in virtual time, reproducibly from a seed. It uses the production actors, core, log
+/// and key-value store. Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at
+/// every step.
 /// </summary>
 public sealed partial class SimulatedCluster
 {
-    /// <summary>One in this many seeds encodes and decodes all messages.</summary>
+    /// <summary>One in this many runs passes all messages through the wire codec.</summary>
     private const int SeedsPerEncoding = 8;
 
     private readonly Simulation _simulation;
@@ -29,15 +30,19 @@ public sealed partial class SimulatedCluster
     /// <param name="seed">Determines all random choices.</param>
     /// <param name="configure">Changes the settings of each node.</param>
     /// <param name="logger">The logger of the nodes; null for none.</param>
-    /// <param name="build">Adds processors to each node. A transport in it is ignored.</param>
+    /// <param name="build">Adds processors to each node. Any transport that it configures is ignored.</param>
     public SimulatedCluster(
-        int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null, Action<QuorumBuilder>? build = null)
+        int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
+        Action<QuorumBuilder>? build = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
         _simulation = new(seed);
         _invariants = new(_simulation, _nodes);
-        Network = new(_simulation, _invariants.Reached) { EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0 };
+        Network = new(_simulation, _invariants.Reached)
+        {
+            EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
+        };
         _decisions = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));
         MemberOptions[] members = [.. Enumerable.Range(1, nodes).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
@@ -45,7 +50,10 @@ public sealed partial class SimulatedCluster
         {
             var options = new NodeOptions { Name = member.Name, DataDirectory = "data", ClusterName = "simulated", Members = all };
             if (configure is not null) options = configure(options);
-            var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, logger ?? NullLogger.Instance) { RepairWanted = Repair };
+            var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, logger ?? NullLogger.Instance)
+            {
+                RepairWanted = Repair,
+            };
             build?.Invoke(node.Builder);
             return node;
         };
@@ -69,7 +77,6 @@ public sealed partial class SimulatedCluster
     /// <summary>The last events that were recorded as text.</summary>
     public IReadOnlyCollection<string> LastEvents => _simulation.Trace.Latest;
 
-    /// <summary>Counts of what happened so far.</summary>
     internal CoverageCounts Reached => _invariants.Reached;
 
     internal InvariantSet Invariants => _invariants;
@@ -77,7 +84,7 @@ public sealed partial class SimulatedCluster
     /// <summary>The number of entries ever committed.</summary>
     public int Committed => _invariants.Committed.Entries.Count;
 
-    /// <summary>The running leader of the highest term, or null.</summary>
+    /// <summary>The running leader with the highest term, or null.</summary>
     public SimulatedNode? Leader => _nodes.Where(node => node.IsRunning && node.Role == Role.Leader).MaxBy(node => node.Term);
 
     internal SimulatedNetwork Network { get; }
@@ -92,15 +99,11 @@ public sealed partial class SimulatedCluster
     /// <param name="writer">The writer; null to stop writing.</param>
     public void WriteTraceTo(TextWriter? writer) => _simulation.Trace.Writer = writer;
 
-    /// <summary>Records the events from now on.</summary>
-    /// <param name="window">The part of the run to keep.</param>
-    /// <param name="cancellationToken">Ends the run.</param>
-    /// <returns>The recorder.</returns>
     internal RunRecorder Record(RecordingWindow window, CancellationToken cancellationToken = default) =>
         _invariants.Recorder = Network.Recorder = new(this, window, cancellationToken);
 
-    /// <summary>Runs for a while.</summary>
-    /// <param name="duration">The virtual time.</param>
+    /// <summary>Runs the cluster for the specified time.</summary>
+    /// <param name="duration">The virtual time to run.</param>
     public void RunFor(TimeSpan duration) => _simulation.RunFor(duration);
 
     /// <summary>Runs until a condition is true.</summary>
@@ -120,7 +123,9 @@ public sealed partial class SimulatedCluster
     /// <exception cref="TimeoutException">There was no such leader in time.</exception>
     public SimulatedNode RunUntilLeader(double withinSeconds = 10)
     {
-        RunUntil(() => Leader is { Core: var core } && core.AppliedIndex > 0 && core.Log.TermAt(core.AppliedIndex) == core.Term, "a leader", withinSeconds);
+        RunUntil(
+            () => Leader is { Core: var core } && core.AppliedIndex > 0 && core.Log.TermAt(core.AppliedIndex) == core.Term,
+            "a leader", withinSeconds);
         return Leader!;
     }
 
@@ -134,12 +139,15 @@ public sealed partial class SimulatedCluster
 
     /// <summary>Describes the state of each node: role, term, log and applied index.</summary>
     /// <returns>One line per node.</returns>
-    public string Describe() => string.Join('\n', _nodes.Select(node => node.SoloNode is { } alone ? $"{Describe(alone)}, solo" : Describe(node)));
+    public string Describe() =>
+        string.Join('\n', _nodes.Select(node => node.SoloNode is { } alone ? $"{Describe(alone)}, solo" : Describe(node)));
 
     /// <summary>Records a fault, or its end, in the trace.</summary>
     internal void Note(FormattableString what) => _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
 
     private static string Describe(SimulatedNode node) => node.IsRunning
-        ? $"{node.Name} {node.Role} term {node.Term} log {node.Core.Log.LastIndex} commit {node.CommitIndex} applied {node.AppliedIndex} proven {node.CanVote}{string.Concat(node.Alarms.Select(alarm => $" {alarm.Type} {alarm.MemberId}"))}"
+        ? $"{node.Name} {node.Role} term {node.Term} log {node.Core.Log.LastIndex} commit {node.CommitIndex} "
+            + $"applied {node.AppliedIndex} proven {node.CanVote}"
+            + string.Concat(node.Alarms.Select(alarm => $" {alarm.Type} {alarm.MemberId}"))
         : $"{node.Name} stopped {node.Failure?.Message}";
 }

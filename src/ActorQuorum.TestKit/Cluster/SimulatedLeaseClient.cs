@@ -2,15 +2,13 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>A client that depends on a lease. It sends one request at a time to any node.</summary>
+/// <summary>A client that depends on a lease. It sends one request at a time to a random node.</summary>
 internal abstract class SimulatedLeaseClient(SimulatedCluster cluster, SplitMix64 random)
 {
-    /// <summary>The timeout of requests in virtual seconds.</summary>
     protected const double TimeoutSeconds = 1.5;
 
     protected static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Whether it starts no more requests.</summary>
     public bool IsStopped { get; set; }
 
     public bool IsBusy { get; private set; }
@@ -22,10 +20,10 @@ internal abstract class SimulatedLeaseClient(SimulatedCluster cluster, SplitMix6
     /// <summary>Grants a new lease after a pause.</summary>
     public abstract void Start();
 
-    /// <summary>Fails the run if <paramref name="holds"/> is false.</summary>
     protected void Require(bool holds, FormattableString otherwise)
     {
-        if (!holds) throw new GuaranteeViolationException(GetType().Name, $"{FormattableString.Invariant(otherwise)} (it is {cluster.Now})");
+        if (!holds)
+            throw new GuaranteeViolationException(GetType().Name, $"{FormattableString.Invariant(otherwise)} (it is {cluster.Now})");
     }
 
     protected void Send(Func<SimulatedNode, SimulatedRequest> send, Action<SimulatedRequest> ended)
@@ -49,7 +47,7 @@ internal abstract class SimulatedLeaseClient(SimulatedCluster cluster, SplitMix6
         }
     }
 
-    /// <summary>Does something later, unless the client was stopped.</summary>
+    /// <summary>Schedules an action, which is skipped if the client has been stopped by then.</summary>
     protected void After(TimeSpan delay, Action action) => cluster.Simulation.After(delay, () =>
     {
         if (!IsStopped) action();

@@ -4,8 +4,8 @@ using ActorQuorum.KeyValues.Leases;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// A client that holds a key with a lease, like a lock. It renews the lease, and sometimes forgets or revokes it and starts again. The key must
-/// exist as long as the client can rely on the lease, and must be gone when the lease is.
+/// A client that attaches a key to a lease and keeps renewing it. Occasionally it abandons or revokes the lease and starts over.
+/// The key must exist for as long as the client can rely on the lease, and must be deleted with the lease.
 /// </summary>
 internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)
 {
@@ -24,7 +24,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     {
         _id += IdStep;
 
-        // Each lease has its own key, because a former put with an unknown outcome can still take effect.
+        // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
         _key = $"{KeyPrefix}{_id}";
         (_ttlSeconds, _isPut, _until) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
         var sentAt = Cluster.Now;
@@ -89,7 +89,9 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private void Read() => Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
     {
         var isHeld = _isPut && read.Result is not null && Cluster.Now < _until;
-        Require(!isHeld || read.Value == $"{_id}", $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_until.TotalSeconds:F3} s");
+        Require(
+            !isHeld || read.Value == $"{_id}",
+            $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_until.TotalSeconds:F3} s");
         Continue();
     });
 }

@@ -7,7 +7,7 @@ using Google.Protobuf;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// A client that repeatedly acquires a lock, while others want the same one. It relies on the lock as long as on its lease.
+/// A client that repeatedly competes for a lock. It assumes that it holds the lock for as long as its lease is valid.
 /// </summary>
 internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)
 {
@@ -47,7 +47,8 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
     {
         if (joined.Result is { IsSuccess: true } result)
         {
-            var place = JoinedCandidate.Read(s_name, Key, ByteString.Empty, TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
+            var place = JoinedCandidate.Read(
+                s_name, Key, ByteString.Empty, TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
             (_candidate, _isHeld) = (place.Candidate, place.IsFirst);
             Rely();
             Continue();
@@ -66,7 +67,7 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
     {
         switch (Random.Below(16))
         {
-            case 0: Start(); break; // It forgets the lock, which then ends with its lease.
+            case 0: Start(); break; // Abandon the lock. It is released when the lease expires.
             case < 4 when _isHeld: Release(); break;
             case < 11: Look(); break;
             default: Renew(); break;

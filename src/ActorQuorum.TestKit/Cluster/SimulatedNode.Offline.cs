@@ -5,18 +5,18 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Changes by <c>reset</c> and <c>solo</c> to the disk of a stopped node.</content>
+/// <content>What the <c>reset</c> and <c>solo</c> commands do to the disk of a stopped node.</content>
 public sealed partial class SimulatedNode
 {
     private int _era;
 
-    /// <summary>The id of the cluster on its disk; zero before the first start.</summary>
+    /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
     internal ulong ClusterId => _storage?.ClusterId ?? 0;
 
-    /// <summary>The node that has its disk since it left its cluster to run alone.</summary>
+    /// <summary>The solo node that has taken over this node's disk, or null.</summary>
     internal SimulatedNode? SoloNode { get; private set; }
 
-    /// <summary>The node that it was before it left its cluster to run alone.</summary>
+    /// <summary>For a solo node, its counterpart in the original cluster; otherwise null.</summary>
     internal SimulatedNode? Home { get; private init; }
 
     /// <summary>Clears the log, the term and the vote.</summary>
@@ -28,7 +28,7 @@ public sealed partial class SimulatedNode
         _era++;
     }
 
-    /// <summary>Resets the disk of a node that runs alone, and gives it back to the node of the old cluster.</summary>
+    /// <summary>Returns a solo node's disk, which has been reset, to its counterpart in the original cluster.</summary>
     internal SimulatedNode Rejoin()
     {
         var home = Home ?? throw new InvalidOperationException($"{Name} has not left its cluster");
@@ -37,9 +37,9 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// Turns its disk into a cluster of one, and returns the only node of that cluster. This node stays behind with a lost disk.
+    /// Moves this node's disk to a new single-node cluster and returns that cluster's node. This node is left with an empty disk.
     /// </summary>
-    /// <param name="committed">All entries that its cluster has committed. They replace those that are no longer in its log.</param>
+    /// <param name="committed">All entries that the old cluster has committed. They supply the compacted part of the log.</param>
     internal SimulatedNode MakeSolo(IReadOnlyList<(Entry Entry, long InTerm)> committed)
     {
         var held = HeldEntries(out var baseIndex, out var term);
@@ -47,9 +47,15 @@ public sealed partial class SimulatedNode
             stopped.MakeSolo(stopped.Read(), NewIncarnation, _simulation.Random.Next, DateTimeOffset.UnixEpoch + _simulation.Now);
         List<SimulatedNode> itself = [];
 
-        // All its entries are committed in the new cluster, even if some are never committed in the old one.
+        // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
         var invariants = new InvariantSet(_simulation, itself, [.. committed.Take((int)baseIndex), .. held.Select(entry => (entry, term))]);
-        var alone = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger) { Home = this, Builder = Builder, Disk = Disk, _era = _era + 1 };
+        var alone = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
+        {
+            Home = this,
+            Builder = Builder,
+            Disk = Disk,
+            _era = _era + 1,
+        };
         itself.Add(alone);
         WipeDisk();
         (SoloNode, IsAway) = (alone, true);
@@ -58,7 +64,8 @@ public sealed partial class SimulatedNode
 
     private IReadOnlyList<Entry> HeldEntries(out long baseIndex, out long term)
     {
-        using var storage = NodeStorage.Open(Disk, _options, Identity, NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
+        using var storage = NodeStorage.Open(
+            Disk, _options, Identity, NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
         storage.Log.Dispose();
         (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);
         return storage.Durable.Entries;

@@ -15,10 +15,12 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>One node of a <see cref="SimulatedCluster"/>: the production actors, log and key-value store on a simulated host, disk and network.</summary>
+/// <summary>
+/// A node of a <see cref="SimulatedCluster"/>: the production actors, log and key-value store on a simulated host, disk and network.
+/// </summary>
 public sealed partial class SimulatedNode
 {
-    /// <summary>How long a thread takes to compare changes with watches.</summary>
+    /// <summary>The simulated delay before a background thread matches changes against watches.</summary>
     private static readonly TimeSpan s_wakeDelay = TimeSpan.FromMicroseconds(100);
 
     private readonly Simulation _simulation;
@@ -31,7 +33,8 @@ public sealed partial class SimulatedNode
     private NodeStorage? _storage;
     private KeyValueStore? _store;
 
-    internal SimulatedNode(int number, Simulation simulation, SimulatedNetwork network, NodeOptions options, InvariantSet invariants, ILogger logger)
+    internal SimulatedNode(
+        int number, Simulation simulation, SimulatedNetwork network, NodeOptions options, InvariantSet invariants, ILogger logger)
     {
         Number = number;
         _simulation = simulation;
@@ -59,119 +62,118 @@ public sealed partial class SimulatedNode
     /// <summary>The current term. The node must be running.</summary>
     public long Term => Core.Term;
 
-    /// <summary>The terms of the entries in its log. The node must be running.</summary>
+    /// <summary>The terms of the entries in the log. The node must be running.</summary>
     public IReadOnlyList<long> LogTerms =>
-        [.. Enumerable.Range(0, (int)(Core.Log.LastIndex - Core.Log.BaseIndex)).Select(place => Core.Log.TermAt(Core.Log.FirstIndex + place))];
+        [.. Enumerable.Range(0, (int)(Core.Log.LastIndex - Core.Log.BaseIndex))
+            .Select(place => Core.Log.TermAt(Core.Log.FirstIndex + place))];
 
-    /// <summary>The last entry that was replaced by a snapshot. The node must be running.</summary>
+    /// <summary>The index of the last entry that was replaced by a snapshot. The node must be running.</summary>
     public long LogBaseIndex => Core.Log.BaseIndex;
 
-    /// <summary>The last entry in its newest durable snapshot; zero if there is none.</summary>
+    /// <summary>The index of the last entry in the newest durable snapshot; zero if there is none.</summary>
     public long SnapshotIndex => Snapshot?.Head.Metadata.Index ?? 0;
 
-    /// <summary>The last entry that it knows to be committed. The node must be running.</summary>
+    /// <summary>The highest index known to be committed. The node must be running.</summary>
     public long CommitIndex => Core.CommitIndex;
 
-    /// <summary>The last entry that it has applied. The node must be running.</summary>
+    /// <summary>The index of the last applied entry. The node must be running.</summary>
     public long AppliedIndex => Core.AppliedIndex;
 
-    /// <summary>Whether it can vote and counts for quorums. The node must be running.</summary>
+    /// <summary>Whether the node can vote and counts toward quorums. The node must be running.</summary>
     public bool CanVote => Core.CanVote;
 
-    /// <summary>The keys and values that it has applied. The node must be running.</summary>
+    /// <summary>The keys and values in the node's store. The node must be running.</summary>
     public IReadOnlyDictionary<string, string> Content => StoredText.ContentOf(Store);
 
-    /// <summary>The ids of the leases that exist in its store. The node must be running.</summary>
+    /// <summary>The ids of the leases in the node's store. The node must be running.</summary>
     public IReadOnlyList<long> Leases => [.. View.Index.Leases.All.Select(lease => lease.Id)];
 
-    /// <summary>The revision of its store. The node must be running.</summary>
+    /// <summary>The revision of the node's store. The node must be running.</summary>
     public long Revision => Store.Revision;
 
     /// <summary>The oldest revision that can be read; -1 before the first compaction. The node must be running.</summary>
     public long CompactedRevision => View.Compacted;
 
-    /// <summary>A hash of its store, including the history. The node must be running.</summary>
+    /// <summary>A hash of the node's store, including the history. The node must be running.</summary>
     public string Digest => ContentDigest.Of(View);
 
-    /// <summary>The latency of its disk.</summary>
+    /// <summary>The latency of the node's disk.</summary>
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
 
-    /// <summary>The longest random delay before each turn of its actors, as on a busy machine; zero by default.</summary>
+    /// <summary>The maximum random delay before each actor turn, which simulates a busy machine; zero by default.</summary>
     public TimeSpan MaxTurnDelay { get; set; }
 
-    /// <summary>The speed error of its clock in parts per million; negative if it is slow.</summary>
+    /// <summary>The drift of the node's clock in parts per million; negative if the clock is slow.</summary>
     public long ClockDriftPerMillion
     {
         get => _clock.DriftPerMillion;
         set => _clock.DriftPerMillion = value;
     }
 
-    /// <summary>The alarms that the cluster has raised. The node must be running.</summary>
     internal IEnumerable<ActiveAlarm> Alarms => Store.Alarms.Raised;
 
     private KeyValueView View => (KeyValueView)Store.View;
 
-    /// <summary>Its processors. A change takes effect at the next start.</summary>
+    /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
 
     internal Action<SimulatedNode>? RepairWanted { get; init; }
 
-    /// <summary>Whether it must stay stopped when all faults end.</summary>
+    /// <summary>Whether the node is out of service, so that it is not restarted when all faults end.</summary>
     internal bool IsAway { get; set; }
 
     internal int Number { get; }
 
-    /// <summary>The incarnation of its data directory; zero before the first start.</summary>
+    /// <summary>The incarnation of the data directory; zero before the first start.</summary>
     internal ulong Incarnation => _storage?.Incarnation ?? 0;
 
     internal ClusterIdentity Identity { get; private set; }
 
     internal MemberId Id => Identity.Self.Id;
 
-    /// <summary>Whether it stores its log on disk.</summary>
     internal bool IsDurable => _options.Storage == StorageKind.Disk;
 
     internal bool IsDiskBound => RecordedLog?.State.Proven == true;
 
-    /// <summary>Whether it has a process, which may have failed.</summary>
+    /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
 
     internal string LogDirectory => DataDirectories.DataDirectory.LogDirectoryOf(_options.DataDirectory, _era);
 
-    /// <summary>Its disk, which survives a crash.</summary>
     internal SimulatedDisk Disk { get; private set; }
 
-    /// <summary>Records what was written to its disk. It survives a crash, but not a lost disk.</summary>
+    /// <summary>The record of what was written to the log. It survives a crash, but not the loss of the disk.</summary>
     internal RecordedLog? RecordedLog { get; private set; }
 
     internal SnapshotFile? Snapshot => _storage?.Snapshots?.Newest;
 
-    /// <summary>The last entry on its disk, in the log or in a snapshot. Without a disk, the last entry that it has applied.</summary>
+    /// <summary>The last index on disk, in the log or in a snapshot. With in-memory storage, applied entries count as well.</summary>
     internal long DurableIndex => Math.Max(RecordedLog?.LastIndex ?? 0, IsDurable ? SnapshotIndex : AppliedIndex);
 
     internal TimeSpan ElectionTimeout => _options.Election.Timeout;
 
-    /// <summary>Its actors; null if it is not running.</summary>
+    /// <summary>The node's actors, or null if it is not running.</summary>
     internal NodeActors? Actors { get; private set; }
 
     internal InvariantSet Invariants => _invariants;
 
-    /// <summary>Its core. The node must be running.</summary>
     internal RaftCore Core => Actors?.Core ?? throw new InvalidOperationException($"{Name} is not running");
 
-    /// <summary>The watches of its store. The node must be running.</summary>
     internal WatchHub Watches => Store.Watches;
 
     private KeyValueStore Store => _store ?? throw new InvalidOperationException($"{Name} is not running");
 
-    /// <summary>Starts the node with the content of its disk.</summary>
+    /// <summary>Starts the node from the state on its disk.</summary>
     /// <exception cref="IOException">The disk is damaged.</exception>
     internal void Start()
     {
         var drift = _clock.DriftPerMillion;
         _clock = new(_simulation) { DriftPerMillion = drift };
         var process = new SimulatedProcess(_simulation, Number, _clock, () => MaxTurnDelay);
-        var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)) { QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue };
+        var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
+        {
+            QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
+        };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Identity = NodeIdentity.Find(Disk, _options);
         var storage = NodeStorage.Open(Disk, _options, Identity, NewIncarnation, store);
@@ -183,26 +185,27 @@ public sealed partial class SimulatedNode
         (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
         if (before is not null && IsDurable) _invariants.Recovered(this, before, storage.Durable);
         _invariants.Started(this, storage.Durable);
-        Actors = NodeActors.Start(process.EnvironmentOf(_options.Limits.TurnMessages, () => DiskLatency), SetupOf(storage, log, store, peers));
+        Actors = NodeActors.Start(
+            process.EnvironmentOf(_options.Limits.TurnMessages, () => DiskLatency), SetupOf(storage, log, store, peers));
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
         _network.Connect(new(Number, OptionsOf(storage), Actors, peers.IsPeer, process, _invariants));
     }
 
-    /// <summary>Stops the node in an orderly way: its requests end, and then its log is closed.</summary>
+    /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>
     internal void Stop(Action stopped)
     {
         if (Actors is not { } actors) return;
         actors.StopClock();
         actors.StopNode(ShutdownReason.Stop, () => actors.StopStorage(() => _simulation.After(TimeSpan.Zero, () =>
         {
-            // Another fault may have ended the process before.
+            // Another fault may have killed the process in the meantime.
             if (Actors == actors) stopped();
         })));
     }
 
     /// <summary>
-    /// Ends the process between two steps. <paramref name="mode"/> determines what happens to bytes that were not flushed.
+    /// Kills the process between two steps. <paramref name="mode"/> determines what happens to bytes that were not flushed.
     /// </summary>
     internal void Crash(CrashMode mode)
     {
@@ -230,15 +233,14 @@ public sealed partial class SimulatedNode
         Identity = ClusterIdentity.Of(_options);
     }
 
-    /// <summary>Changes its state without a log entry, to test whether the invariants notice it.</summary>
+    /// <summary>Changes the store without a log entry, to test that the invariants detect the change.</summary>
     internal void Forge(string key) => Store.Apply(0, StoredText.Put(key, "forged"));
 
     internal void FlipBit(string key) => DamagedValue.FlipBit(Store, key);
 
-    /// <summary>Returns the newest value of a key in its memory, or null.</summary>
+    /// <summary>Returns the newest value of a key directly from the store's index, or null.</summary>
     internal string? Read(string key) => DamagedValue.Read(Store, key);
 
-    /// <summary>Stops the process for some time.</summary>
     internal void Pause(TimeSpan duration) => _process?.Pause(duration);
 
     private NodeSetup SetupOf(NodeStorage storage, RecordedLog log, KeyValueStore store, SimulatedPeers peers) => new()
@@ -267,7 +269,6 @@ public sealed partial class SimulatedNode
         Logger = _logger,
     };
 
-    /// <summary>Returns its identity in messages, and the rules for accepting messages from others.</summary>
     private PeerOptions OptionsOf(NodeStorage storage) => new()
     {
         ClusterId = storage.ClusterId,
@@ -277,6 +278,6 @@ public sealed partial class SimulatedNode
         Contact = new(Name, Name, 1, 0),
     };
 
-    /// <summary>Returns a new incarnation. Incarnations rise with virtual time, as they rise with real time in production.</summary>
+    /// <summary>Returns a new incarnation, which increases with virtual time just as it does with real time in production.</summary>
     private ulong NewIncarnation() => ((ulong)_simulation.Now.Ticks << 10) | (_simulation.Random.Next() & 1023) | 1;
 }

@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>A request of a simulated client. It gets an answer while the cluster runs.</summary>
+/// <summary>A request from a simulated client. It completes while the cluster runs.</summary>
 public sealed class SimulatedRequest
 {
     private readonly ReadOnlyMemory<byte> _payload;
@@ -25,28 +25,27 @@ public sealed class SimulatedRequest
 
     internal Action? Ended { get; set; }
 
-    /// <summary>Whether the request has an answer or an error. It also ends when the node is gone.</summary>
+    /// <summary>Whether the request has completed with a response or an error. It fails if the node stops first.</summary>
     public bool IsEnded => _result is not null || Error is not null;
 
-    /// <summary>The answer, or null.</summary>
     internal CommandResult? Result => _result;
 
     /// <summary>The error, or null.</summary>
     public QuorumError? Error { get; private set; }
 
-    /// <summary>The error's text.</summary>
+    /// <summary>The error message, or null.</summary>
     public string? Message { get; private set; }
 
     /// <summary>The value that a read returned, or null.</summary>
     public string? Value => _result is null ? null : StoredText.ValueOf(_result);
 
-    /// <summary>The receiver of the node's answer.</summary>
     internal IReplyTo ReplyTo => new Reply(this);
 
-    /// <summary>Ends the request when the connection to the node is lost. The outcome is then unknown.</summary>
+    /// <summary>Fails the request with an unknown outcome if the process that received it is no longer running.</summary>
     internal void ConnectionLost()
     {
-        if (!IsEnded && (_asked is null || _node.Actors != _asked || !_node.IsRunning)) Fail(QuorumError.OutcomeUnknown, $"{_node.Name} is gone");
+        if (!IsEnded && (_asked is null || _node.Actors != _asked || !_node.IsRunning))
+            Fail(QuorumError.OutcomeUnknown, $"{_node.Name} is gone");
     }
 
     private void Answer(CommandResult result)
@@ -57,7 +56,8 @@ public sealed class SimulatedRequest
         if (result.Revision < _minRevision)
         {
             throw new GuaranteeViolationException(
-                "AnswerIsFresh", $"{_node.Name} answers at revision {result.Revision}, but some node had applied revision {_minRevision} before the request");
+                "AnswerIsFresh",
+                $"{_node.Name} answers at revision {result.Revision}, but revision {_minRevision} was applied before the request");
         }
 
         _result = result;

@@ -8,8 +8,9 @@ using ActorQuorum.TestKit.Invariants.Clients;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// A client that watches a random range. When its node is gone, and sometimes without a reason, it continues on another node from the next
-/// revision. It must receive every committed change of its range once and in order, unless the change was compacted before it was read.
+/// A client that watches a random range. When its node stops, and also at random times, it resumes from the next revision on
+/// another node. It must receive every committed change in its range exactly once and in order, unless the change was compacted
+/// before it was read.
 /// </summary>
 internal sealed class SimulatedWatcher
 {
@@ -44,10 +45,9 @@ internal sealed class SimulatedWatcher
         _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
     }
 
-    /// <summary>Whether it has read everything that is committed.</summary>
     public bool IsUpToDate => Undelivered(long.MaxValue) is null;
 
-    /// <summary>Makes a slow reader fast, and lets it stay on one member. Every member must deliver everything.</summary>
+    /// <summary>Makes the watcher read quickly and stay on one member, which must then deliver all remaining changes.</summary>
     public void Hurry()
     {
         (_isHurried, _maxDelay, _leavesAt) = (true, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
@@ -55,7 +55,7 @@ internal sealed class SimulatedWatcher
 
     public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_glance), Look);
 
-    /// <summary>Changes the node if it is gone, or after some time.</summary>
+    /// <summary>Reconnects if the node has stopped or it is time to switch nodes.</summary>
     private void Look()
     {
         if (_node is null || _node.Actors != _actors || !_node.IsRunning || _cluster.Now >= _leavesAt) Connect();
@@ -101,7 +101,7 @@ internal sealed class SimulatedWatcher
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
-    /// <summary>Changes can come between reading and waiting.</summary>
+    /// <summary>Waits for changes, or reads again if some have arrived since the last read.</summary>
     private void Wait(Watch watch)
     {
         if (watch == _watch && !watch.TryWait()) ReadLater(watch);
@@ -112,7 +112,8 @@ internal sealed class SimulatedWatcher
         var expected = Undelivered(long.MaxValue);
         var (value, previous) = (change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null, watch.PreviousOf(change));
         var got = new CommittedChange(
-            change.ModRevision, Encoding.UTF8.GetString(change.Key), value, previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
+            change.ModRevision, Encoding.UTF8.GetString(change.Key), value,
+            previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
         if (got != expected) throw Broken($"got {got}, expected {expected}");
         _delivered++;
         _cluster.Reached.Watched++;
@@ -121,21 +122,26 @@ internal sealed class SimulatedWatcher
     /// <summary>Acts like a client that reads all keys again, and then watches from the revision of that read.</summary>
     private void Restart(Watch watch)
     {
-        if (watch.Next >= watch.CompactedRevision) throw Broken($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
+        if (watch.Next >= watch.CompactedRevision)
+            throw Broken($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
         _next = watch.CompactedRevision;
         while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _next) _delivered++;
         _cluster.Reached.WatchesCompacted++;
         Connect();
     }
 
-    /// <summary>Returns the next change of the range that was not delivered, if its revision is below a limit.</summary>
+    /// <summary>Returns the next undelivered change in the range, if its revision is less than <paramref name="below"/>.</summary>
     private CommittedChange? Undelivered(long below)
     {
         for (; _delivered < _committed.All.Count; _delivered++)
         {
             var change = _committed.All[_delivered];
             if (change.Revision >= below) return null;
-            if (_options.Keys.Contains(Encoding.UTF8.GetBytes(change.Key)) && !(change.Value is null ? _options.SkipsDeletes : _options.SkipsPuts)) return change;
+            if (_options.Keys.Contains(Encoding.UTF8.GetBytes(change.Key))
+                && !(change.Value is null ? _options.SkipsDeletes : _options.SkipsPuts))
+            {
+                return change;
+            }
         }
 
         return null;
@@ -143,5 +149,6 @@ internal sealed class SimulatedWatcher
 
     private GuaranteeViolationException Broken(FormattableString what) => new(
         "WatchesMissNothing",
-        FormattableString.Invariant($"a watch of {Encoding.UTF8.GetString(_options.Keys.Start.Span)} on {_node!.Name} ") + FormattableString.Invariant(what));
+        FormattableString.Invariant($"a watch of {Encoding.UTF8.GetString(_options.Keys.Start.Span)} on {_node!.Name} ")
+            + FormattableString.Invariant(what));
 }

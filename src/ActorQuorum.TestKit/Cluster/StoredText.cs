@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>Encodes commands of the key-value store with text as keys and values.</summary>
+/// <summary>Encodes commands and decodes results of the key-value store, with strings as keys and values.</summary>
 internal static class StoredText
 {
     public static ReadOnlyMemory<byte> Put(string key, string value, long lease = 0) =>
@@ -42,7 +42,6 @@ internal static class StoredText
     public static ReadOnlyMemory<byte> Compact(long revision) =>
         Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision });
 
-    /// <summary>Returns the value in the answer to a query, or null.</summary>
     public static string? ValueOf(CommandResult result)
     {
         var range = RangeResponse.Parser.ParseFrom(result.Payload.Span);

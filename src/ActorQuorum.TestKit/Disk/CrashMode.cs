@@ -3,7 +3,7 @@ namespace ActorQuorum.TestKit.Disk;
 /// <summary>The effect of a crash on bytes and file names that were not flushed.</summary>
 public enum CrashMode
 {
-    /// <summary>Only the process dies. Written data can still be read, but is not more durable than before.</summary>
+    /// <summary>Only the process crashes. Unflushed data can still be read, but is still not durable.</summary>
     ProcessOnly,
 
     /// <summary>Everything that was not flushed is lost.</summary>
@@ -12,9 +12,11 @@ public enum CrashMode
     /// <summary>Everything reaches the disk, even without a flush.</summary>
     KeepAll,
 
-    /// <summary>Each file is cut at a random byte after its flushed part. Only the first of the unflushed name changes survive.</summary>
+    /// <summary>
+    /// Each file is truncated at a random point in its unflushed part. A random prefix of the unflushed directory changes survives.
+    /// </summary>
     Tear,
 
-    /// <summary>Random sectors after the flushed part of each file are zeros. File names are as with <see cref="Tear"/>.</summary>
+    /// <summary>Random unflushed sectors of each file are zeroed. Directory changes are treated as in <see cref="Tear"/>.</summary>
     Sectors,
 }

@@ -25,10 +25,10 @@ internal sealed class DiskContent
         Length += bytes.Length;
     }
 
-    /// <summary>Writes zeros after the end. They become part of the file only after a crash.</summary>
+    /// <summary>Preallocates zeros after the end of the file. They become visible only after a crash.</summary>
     public void Prepare(int bytes) => _preparedEnd = Length + bytes;
 
-    /// <summary>Makes the prepared zeros part of the file, because the process that knew the real end is gone.</summary>
+    /// <summary>Makes the preallocated zeros part of the file, because only the crashed process knew where the data ended.</summary>
     public void ShowPrepared()
     {
         if (_preparedEnd > Length) Append(new byte[_preparedEnd - Length]);
@@ -43,7 +43,7 @@ internal sealed class DiskContent
     }
 
     /// <summary>
-    /// Fails a flush like a kernel: the pages are marked clean, so no later flush writes them, but they can still be read.
+    /// Fails a flush the way the kernel does: the pages are marked clean, so no later flush writes them, but they can still be read.
     /// </summary>
     public void FailFlush() => _dirtyFrom = Length;
 
@@ -54,13 +54,13 @@ internal sealed class DiskContent
             _durable[offset] ^= (byte)(1 << bit);
     }
 
-    /// <summary>Cuts the file, as an external program could.</summary>
+    /// <summary>Truncates the file, as an external program could.</summary>
     public void Cut(long length)
     {
         Length = (int)Math.Min(length, Length);
         _durableLength = Math.Min(_durableLength, Length);
         _dirtyFrom = Math.Min(_dirtyFrom, Length);
-        // If the file grows again, the cut part must be zeros.
+        // If the file grows again, the truncated part must read as zeros.
         _live.AsSpan(Length).Clear();
         _durable.AsSpan(_durableLength).Clear();
     }

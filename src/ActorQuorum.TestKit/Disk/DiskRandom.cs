@@ -5,7 +5,7 @@ internal sealed class DiskRandom(ulong seed)
 {
     private ulong _state = seed;
 
-    /// <summary>Returns a number from 0 to <paramref name="most"/>, including both.</summary>
+    /// <summary>Returns a number from 0 to <paramref name="most"/>, inclusive.</summary>
     public int UpTo(int most) => (int)(Next() % ((ulong)most + 1));
 
     public bool Coin() => (Next() & 1) == 0;

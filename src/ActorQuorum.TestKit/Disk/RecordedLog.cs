@@ -5,9 +5,6 @@ using ActorQuorum.Log;
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>Records what was written to a node's log and flushed, so that invariants need not trust the node.</summary>
-/// <param name="inner">The node's log.</param>
-/// <param name="found">The state that the node read from its disk at its start.</param>
-/// <param name="now">Returns the virtual time.</param>
 internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<TimeSpan> now) : ILogStore
 {
     private readonly List<Persist> _written = [];
@@ -21,13 +18,13 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
 
     public long LastIndex => _base.Index + _terms.Count;
 
-    /// <summary>The last entry that was replaced by a snapshot.</summary>
+    /// <summary>The index of the last entry that was replaced by a snapshot.</summary>
     public long BaseIndex => _base.Index;
 
     /// <summary>The terms of the durable entries after <see cref="BaseIndex"/>.</summary>
     public IReadOnlyList<long> Terms => _terms;
 
-    /// <summary>The length of the log that a mark on the disk says is durable. Only data of this process counts.</summary>
+    /// <summary>The length of the log prefix that an on-disk mark declares durable. Only marks written by this process count.</summary>
     public long MarkedBytes { get; private set; }
 
     public (long Start, long End) LastBatch { get; private set; }
@@ -42,7 +39,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
     /// </summary>
     public long CertainIndex =>
         _written.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)
-            .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index)).Append(LastIndex).Min();
+            .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
+            .Append(LastIndex).Min();
 
     /// <summary>Whether an entry with this term is durable at this index. Entries before the base are in a snapshot.</summary>
     public bool Holds(long index, long term) =>
@@ -53,7 +51,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
         _statedBytes = _flushedBytes;
         _batchStart = inner.SizeBytes;
 
-        // Record it first, because a part of a failed write may reach the disk.
+        // Record the batch first, because part of a failed write may still reach the disk.
         _written.AddRange(batch);
         inner.Write(batch);
     }
@@ -79,7 +77,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
         var before = inner.SizeBytes;
         var trim = inner.TakeTrim();
 
-        // Offsets start at the first remaining segment.
+        // Offsets are relative to the first remaining segment.
         var given = before - inner.SizeBytes;
         MarkedBytes -= given;
         _flushedBytes -= given;

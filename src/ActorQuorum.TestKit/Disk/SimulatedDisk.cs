@@ -3,11 +3,9 @@ using ActorQuorum.Files;
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
-/// A disk in memory that loses unflushed data, tears writes, fills up, fails and gets damaged, as determined by its seed. Use it from one
-/// thread at a time.
+/// An in-memory disk that can lose unflushed data, tear writes, fill up, fail and become corrupted. The seed determines what
+/// survives a crash. This class is not thread-safe.
 /// </summary>
-/// <param name="seed">Determines what a crash leaves.</param>
-/// <param name="capacityBytes">The size of the disk.</param>
 internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxValue) : IFileSystem
 {
     /// <summary>The size of the disk. It can change while a node is running, as on a shared disk.</summary>
@@ -27,7 +25,6 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     /// <summary>The number of calls that change the disk, as counted by <see cref="LosePowerAfter"/>.</summary>
     public int Steps { get; private set; }
 
-    /// <summary>The total size of all files.</summary>
     public long UsedBytes => _names.Values.Sum(content => (long)content.Length);
 
     /// <summary>Makes the next flush of a file fail. Its data is lost, although it can still be read.</summary>
@@ -38,7 +35,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void FailWritesAfter(long bytes) => _writableBytes = bytes;
 
-    /// <summary>Makes all changing calls fail after this number of them, until <see cref="Crash"/>.</summary>
+    /// <summary>Allows this many more calls that change the disk, and then fails all such calls until <see cref="Crash"/>.</summary>
     public void LosePowerAfter(int steps) => _stepsLeft = steps;
 
     public void FlipBit(string path, long offset, int bit = 0) => _names[path].FlipBit(offset, bit);
@@ -48,10 +45,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public IReadOnlyList<(string Path, int Length)> FilesUnder(string directory) =>
         [.. _names.Where(name => Path.GetDirectoryName(name.Key) == directory).Select(name => (name.Key, name.Value.Length))];
 
-    /// <summary>Returns the bytes of a file as they are read now.</summary>
     public byte[] Bytes(string path) => _names[path].Live.ToArray();
 
-    /// <summary>Ends the process with its open files and locks. Faults that have not happened yet are cancelled.</summary>
+    /// <summary>Simulates a crash: invalidates open files, releases locks and cancels pending faults.</summary>
     public void Crash(CrashMode mode)
     {
         _boots++;
@@ -78,7 +74,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             content.Crash(mode, _draws);
     }
 
-    /// <summary>Creates an exact copy, to try many faults on the same files.</summary>
+    /// <summary>Creates a disk from an <see cref="Image"/>, so that a test can try many faults on the same files.</summary>
     public static SimulatedDisk Restore(ulong seed, IReadOnlyDictionary<string, byte[]> files)
     {
         var disk = new SimulatedDisk(seed);
@@ -104,7 +100,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     }
 
     public IReadOnlyList<string> ListDirectories(string directory) =>
-        [.. _directories.Where(path => Path.GetDirectoryName(path) == directory).Select(path => Path.GetFileName(path)!).Order(StringComparer.Ordinal)];
+        [.. _directories.Where(path => Path.GetDirectoryName(path) == directory)
+            .Select(path => Path.GetFileName(path)!).Order(StringComparer.Ordinal)];
 
     public IReadOnlyList<string> List(string directory) => _directories.Contains(directory)
         ? [.. _names.Keys.Where(path => Path.GetDirectoryName(path) == directory).Select(path => Path.GetFileName(path)!)]

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <content>Faults of disks and of memory.</content>
+/// <content>Disk and memory faults.</content>
 internal sealed partial class FaultActions
 {
     private const int MinLogBytesToRot = 4096;
@@ -24,7 +24,7 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Loses a disk for good. Raft tolerates this only for a minority, so another disk is lost only after this node was bound again.
+    /// Destroys a node's disk. Raft tolerates this only for a minority, so no other disk is destroyed until this node can vote again.
     /// </summary>
     private void Wipe(SimulatedNode node)
     {
@@ -36,7 +36,8 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Damages a log. In half of the cases the node is isolated before. Then its log is idle, and even the last batch has a mark.
+    /// Corrupts a log. Half of the time the node is isolated first, so that its log is idle and even the last batch is marked as
+    /// durable.
     /// </summary>
     private void DamageLog(SimulatedNode node, TimeSpan duration)
     {
@@ -50,7 +51,7 @@ internal sealed partial class FaultActions
         Disturb(() => cluster.Isolate(node), IsolationTime);
     }
 
-    /// <summary>Damages the log of a stopped node. The start must be refused, because acknowledged entries are lost.</summary>
+    /// <summary>Crashes a node and corrupts its log. The node must refuse to start, because it has lost acknowledged entries.</summary>
     private void DamageLog(SimulatedNode node)
     {
         if (!MayLoseDisk(node) || !node.IsDurable) return;
@@ -73,7 +74,8 @@ internal sealed partial class FaultActions
             }
             else if (offset + earlierBytes >= witness.MarkedBytes)
             {
-                // After the last mark, damage looks like an incomplete write (docs/storage.md). A large batch can make this part most of the log.
+                // After the last mark, corruption looks like an incomplete write (docs/storage.md). With a large batch, most of
+                // the log can lie after that mark.
                 return;
             }
         }
@@ -96,10 +98,10 @@ internal sealed partial class FaultActions
         throw new GuaranteeViolationException("DamageIsRefused", $"{node.Name} started although a durable bit of its log was flipped");
     }
 
-    /// <summary>Damages a key that no client uses, because its readers would see the damage until it is found.</summary>
+    /// <summary>Corrupts a value. No client uses the key, because readers would see the wrong value until it is detected.</summary>
     private void FlipBit(SimulatedNode node)
     {
-        // Snapshots can carry the damage to other members. If half of them had it, nobody would know who is right.
+        // Snapshots can spread the damage. With an even number of members, a tie would leave no way to tell which state is correct.
         if (!MayLoseDisk(node) || cluster.Members.Count % 2 == 0) return;
         if (node.Read(DamagedValue.Key) is not null)
         {
@@ -117,7 +119,7 @@ internal sealed partial class FaultActions
         && cluster.Now - _delayedUntil.GetValueOrDefault(node.Number) >= IdleTime;
 
     /// <summary>
-    /// Loses the disk. A node that is the only one in its configuration would found a new cluster, so it must be told to join
+    /// Wipes the disk. A node whose configuration lists only itself would form a new cluster, so it is configured to join instead
     /// (docs/deviations.md, "Identity").
     /// </summary>
     private void LoseDisk(SimulatedNode node)

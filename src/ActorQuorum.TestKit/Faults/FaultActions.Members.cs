@@ -9,8 +9,9 @@ internal sealed partial class FaultActions
     private static readonly TimeSpan MaxHeadStart = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// Interrupts many membership changes from now on. A joint configuration is in force for only about a millisecond, so the fault begins
-    /// when a follower receives it. Each follower decides at random, so that larger changes are interrupted more often.
+    /// Starts interrupting membership changes. A joint configuration is in effect for only about a millisecond, so the fault is
+    /// triggered when a follower receives one. Each follower triggers it with the same probability, so changes in larger clusters
+    /// are interrupted more often.
     /// </summary>
     private void InterruptChanges(TimeSpan duration)
     {
@@ -32,7 +33,8 @@ internal sealed partial class FaultActions
         var side = some.Select(voter => voter.Id).Where(id => id != leader.Id)
             .OrderBy(id => others.Any(other => other.Id == id)).Take((some.Length / 2) + 1).ToHashSet();
         if (random.Below(2) == 0) TakeDown(leader, CrashMode.ProcessOnly, duration);
-        var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id)).Select(group => group.Select(node => node.Name).ToArray()).ToArray();
+        var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id))
+            .Select(group => group.Select(node => node.Name).ToArray()).ToArray();
         Disturb(() => cluster.Partition(sides), duration);
     }
 }

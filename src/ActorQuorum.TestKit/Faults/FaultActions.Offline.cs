@@ -3,13 +3,13 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <content>Changes to the data directory of a stopped node. For its cluster, each one is a lost disk.</content>
+/// <content>Changes to the data directory of a stopped node. To the cluster, each change looks like a lost disk.</content>
 internal sealed partial class FaultActions
 {
     private const int CrashModes = 5;
     private readonly List<SoloRun> _soloRuns = [];
 
-    /// <summary>Resets the disk. The node returns with its old name, and never founds a cluster.</summary>
+    /// <summary>Resets the disk. The node rejoins under its old name and never forms a new cluster.</summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
         if (!MayLoseDisk(node) || !node.IsDurable) return;
@@ -18,7 +18,7 @@ internal sealed partial class FaultActions
         after(duration, () => StartNode(node));
     }
 
-    /// <summary>Makes the node run alone for twice the length of a fault, and then return. A node without entries cannot do this.</summary>
+    /// <summary>Runs the node solo for twice the fault's duration, and then makes it rejoin. Skips nodes with an empty log.</summary>
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
         if (!MayLoseDisk(node) || !node.IsDurable || node.DurableIndex == 0) return;
@@ -33,14 +33,14 @@ internal sealed partial class FaultActions
         });
     }
 
-    /// <summary>Returns all nodes that run alone to their clusters before the final checks.</summary>
+    /// <summary>Returns all solo nodes to their clusters before the final checks.</summary>
     private void EndSoloRuns()
     {
         foreach (var life in _soloRuns) life.Return();
         _soloRuns.Clear();
     }
 
-    /// <summary>Stops the node for work on its data directory, and makes room on its disk first.</summary>
+    /// <summary>Stops the node and frees disk space, so that its data directory can be modified.</summary>
     private void StopForWork(SimulatedNode node)
     {
         _down.Add(node.Number);

@@ -18,7 +18,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private readonly SortedSet<int> _down = [];
 
-    /// <summary>Until when a fault can delay what a node does by itself.</summary>
+    /// <summary>For each node number, the time until which a fault may delay that node's background work.</summary>
     private readonly Dictionary<int, TimeSpan> _delayedUntil = [];
 
     /// <summary>Whether a fault has stopped the node, and will restart it.</summary>
@@ -37,7 +37,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
             case FaultKind.Loss: Disturb(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Duplication: Disturb(() => cluster.Network.DoubledPerThousand = (int)random.Below(200), duration); break;
-            case FaultKind.Delay: Disturb(() => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration); break;
+            case FaultKind.Delay:
+                Disturb(() => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
+                break;
             case FaultKind.Reordering: Disturb(() => cluster.Network.OvertakenPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
             case FaultKind.SlowDisk: SlowDown(node, duration); break;
@@ -74,7 +76,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    /// <summary>Ends a process, and schedules its restart.</summary>
+    /// <summary>Kills a process and schedules its restart.</summary>
     public void TakeDown(SimulatedNode node, CrashMode mode, TimeSpan duration)
     {
         if (node.IsAway || !_down.Add(node.Number)) return;
@@ -84,7 +86,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     }
 
     /// <summary>
-    /// Ends a process. In half of the cases the disk becomes slow before, so that the process dies between a write and its flush.
+    /// Kills a process. Half of the time the disk is slowed down first, so that the crash falls between a write and its flush.
     /// </summary>
     private void Kill(SimulatedNode node, CrashMode mode, TimeSpan duration)
     {
@@ -103,16 +105,17 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     }
 
     /// <summary>
-    /// Pauses a process. In half of the cases it is also disconnected for some time after the pause. Then a former leader does not learn of
-    /// the new one at once.
+    /// Pauses a process. Half of the time the node also stays isolated for a while after the pause, so that a deposed leader does
+    /// not immediately learn of its successor.
     /// </summary>
     private void Freeze(SimulatedNode node, TimeSpan duration)
     {
         cluster.Pause(node, duration);
-        if (random.Below(2) == 0) Disturb(() => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxDazeMilliseconds)));
+        if (random.Below(2) == 0)
+            Disturb(() => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxDazeMilliseconds)));
     }
 
-    /// <summary>Stops a node in an orderly way. If its disk is too slow, the restart interrupts this.</summary>
+    /// <summary>Stops a node gracefully. If its disk is too slow, the scheduled restart interrupts the shutdown.</summary>
     private void StopCleanly(SimulatedNode node, TimeSpan duration)
     {
         if (!node.IsRunning || !_down.Add(node.Number)) return;
@@ -137,13 +140,13 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
         catch (DiskFullException)
         {
-            // A start also needs space on the disk. Try again when there is some.
+            // Starting a node also needs disk space. Retry until there is enough.
             cluster.Crash(node);
             after(RetryPause, () => StartNode(node));
         }
     }
 
-    /// <summary>Splits the network. In half of the cases the node's side has no majority, so that a leader loses its followers.</summary>
+    /// <summary>Splits the network. Half of the time the node's side has no majority, so that a leader loses its followers.</summary>
     private void Split(SimulatedNode node, TimeSpan duration)
     {
         var isMinority = random.Below(2) == 0;
@@ -157,7 +160,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private void CutOneWay(SimulatedNode node, TimeSpan duration) =>
         Disturb(() => cluster.CutOneWay(node, cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]), duration);
 
-    /// <summary>Begins a network fault. The end of the first one ends all of them.</summary>
+    /// <summary>
+    /// Starts a network fault. When its duration has elapsed, the whole network heals, which also ends overlapping faults.
+    /// </summary>
     private void Disturb(Action begin, TimeSpan duration)
     {
         begin();

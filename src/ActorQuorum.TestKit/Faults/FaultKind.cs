@@ -39,45 +39,47 @@ internal enum FaultKind
     ClockDrift,
 
     /// <summary>
-    /// The disk of a stopped node is lost. This happens to one node at a time, and only while all others are running and proven.
+    /// A stopped node loses its disk. This happens to one node at a time, and only while all other nodes are running and can vote.
     /// </summary>
     Wipe,
 
-    /// <summary>Durable bytes of a stopped node are damaged. Its start must be refused, and then its disk is replaced.</summary>
+    /// <summary>Durable bytes of a stopped node are corrupted. The node must refuse to start, and its disk is then replaced.</summary>
     DamageLog,
 
-    /// <summary>A process gets too little processor time, so that each turn of its actors is up to 80 ms late.</summary>
+    /// <summary>A process is starved of CPU time, so that each actor turn is delayed by up to 80 ms.</summary>
     Starvation,
 
     /// <summary>A leader is asked to hand over its leadership.</summary>
     HandOver,
 
     /// <summary>
-    /// A node is stopped as with <c>q</c>: it hands over its leadership, ends its requests and closes its log. Then it starts again.
+    /// A node shuts down gracefully, as with the <c>q</c> command: it hands over leadership, finishes its requests and closes its
+    /// log. Then it restarts.
     /// </summary>
     CleanStop,
 
     /// <summary>Some Raft messages arrive after others that were sent up to a second later.</summary>
     Reordering,
 
-    /// <summary>The data directory of a stopped node is reset. For its cluster this is a lost disk, and it happens as rarely.</summary>
+    /// <summary>The data directory of a stopped node is reset. The same restrictions apply as for <see cref="Wipe"/>.</summary>
     Reset,
 
     /// <summary>
-    /// A stopped node becomes a cluster of one with its own clients and crashes, and later returns by a reset. For its cluster this is a
-    /// lost disk, and it happens as rarely.
+    /// A stopped node becomes a single-node cluster with its own clients and crashes. Later it is reset and rejoins. The same
+    /// restrictions apply as for <see cref="Wipe"/>.
     /// </summary>
     Solo,
 
     /// <summary>
-    /// During a joint configuration, the network is split so that one side has a majority of only one configuration. Half of the leaders
-    /// crash.
+    /// During a joint configuration, the network is split so that one side has a majority of only one configuration. Half of the
+    /// time the leader also crashes.
     /// </summary>
     InterruptedChange,
 
     /// <summary>
-    /// A bit flips in the memory of a node. The members must find this, and the node must get its state from the others. This happens to one
-    /// node at a time, only while all others are running and proven, and not in runs in which the members change or go solo.
+    /// A bit flips in a node's memory. The cluster must detect this, and the node must restore its state from its peers. This
+    /// happens to one node at a time, only while all other nodes are running and can vote, and never in runs with membership
+    /// changes or solo nodes.
     /// </summary>
     FlipBit,
 }

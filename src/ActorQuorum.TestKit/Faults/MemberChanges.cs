@@ -6,8 +6,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Simulates an operator who keeps changing the members while other faults happen. Requests go to any node. New nodes start soon, late or never.
-/// Removed nodes can keep running for a while, and can return with their old disk or an empty one.
+/// Simulates an operator who keeps changing the membership while other faults occur. Requests go to a random node. New nodes
+/// start early, late or never. Removed nodes may keep running for a while, and may return with their old disk or an empty one.
 /// </summary>
 internal sealed class MemberChanges
 {
@@ -48,7 +48,7 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>Adds one or two nodes. A repeated request, or one with an existing member, is refused.</summary>
+    /// <summary>Adds one or two nodes. The cluster rejects the request if one of them has already been added.</summary>
     private void Grow(Membership members)
     {
         if (members.Voters.Length >= MaxVoters) return;
@@ -73,8 +73,8 @@ internal sealed class MemberChanges
     }
 
     /// <summary>
-    /// Removes a member, in half of the cases the leader. Removes no voter if too few would remain, or if one of them has lost its disk and cannot
-    /// vote again yet.
+    /// Removes a member, which is the leader half of the time. A voter is not removed if too few would remain, or while any voter
+    /// is still recovering from a lost disk.
     /// </summary>
     private void Shrink(Membership members)
     {
@@ -83,7 +83,7 @@ internal sealed class MemberChanges
         if (!gone.IsLearner && (members.Voters.Length <= MinVoters || HasLostDisk(members, gone.Id))) return;
         Ask(new DetachMembers([gone.Id]));
 
-        // Half of the removed processes are stopped later. The others continue without being members.
+        // Half of the removed processes are stopped later. The rest keep running as non-members.
         if (NodeOf(gone.Id) is not { } node || _random.Below(2) == 0) return;
         After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
         {
@@ -143,15 +143,13 @@ internal sealed class MemberChanges
         }
         catch (DiskFullException)
         {
-            // A start also needs space on the disk. Try again when there is some.
+            // Starting a node also needs disk space. Retry until there is enough.
             _cluster.Crash(node);
             After(MaxBreak, () => Restart(node));
         }
     }
 
-    /// <summary>
-    /// Whether a voter has lost its disk. This does not prevent the removal of a voter that now runs alone, because the lost disk is its own.
-    /// </summary>
+    /// <summary>Whether any voter has lost its disk. The voter being removed is ignored if it is running solo.</summary>
     private bool HasLostDisk(Membership members, MemberId gone) => members.Voters.Select(voter => NodeOf(voter.Id)).Any(
         node => node is not { IsDiskBound: true } && (node?.SoloNode is null || node.Id != gone));
 

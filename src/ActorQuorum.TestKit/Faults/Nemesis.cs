@@ -6,8 +6,8 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Causes random faults, which a seed can replay. Each seed disables some faults and gives the others different weights (swarm testing:
-/// Groce et al., 2012), because some bugs appear only if other faults do not hide them.
+/// Injects random faults, reproducibly from a seed. Each seed disables some faults and weights the rest differently (swarm
+/// testing: Groce et al., 2012), because one kind of fault can mask the bugs that another would expose.
 /// </summary>
 internal sealed class Nemesis
 {
@@ -24,10 +24,7 @@ internal sealed class Nemesis
     private bool _isStopped;
     private long _seenElections;
 
-    /// <summary>Starts causing faults.</summary>
-    /// <param name="cluster">The cluster.</param>
-    /// <param name="seed">Determines the faults.</param>
-    /// <param name="faults">The allowed faults. The seed disables some of them.</param>
+    /// <summary>Starts injecting faults. The seed selects a subset of <paramref name="faults"/>.</summary>
     public Nemesis(SimulatedCluster cluster, ulong seed, IReadOnlyCollection<FaultKind> faults)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -35,7 +32,11 @@ internal sealed class Nemesis
         _cluster = cluster;
         _random = new(seed ^ 0xA5A5_5A5A_F00D_BEEF);
         _actions = new(cluster, _random, After);
-        _weighted = [.. faults.Order().Where(_ => _random.Below(2) == 0).Select(fault => new WeightedFault(fault, 1 << (int)_random.Below(WeightDoublings)))];
+        _weighted =
+        [
+            .. faults.Order().Where(_ => _random.Below(2) == 0)
+                .Select(fault => new WeightedFault(fault, 1 << (int)_random.Below(WeightDoublings))),
+        ];
         _totalWeight = _weighted.Sum(fault => fault.Weight);
         After(TimeSpan.Zero, StartFault);
         After(Round, RestartStopped);
@@ -46,8 +47,7 @@ internal sealed class Nemesis
 
     public ImmutableArray<FaultKind> Faults => [.. _weighted.Select(fault => fault.Kind)];
 
-    /// <summary>Returns how often this seed causes a fault compared with others: 1, 2, 4 or 8, or 0 if it is disabled.</summary>
-    /// <returns>Its weight.</returns>
+    /// <summary>Returns the relative frequency of a fault with this seed: 1, 2, 4 or 8, or 0 if the fault is disabled.</summary>
     public int WeightOf(FaultKind fault) => _weighted.Where(weighted => weighted.Kind == fault).Sum(weighted => weighted.Weight);
 
     /// <summary>Ends all faults: the network, the disks and the clocks work again, and every node runs.</summary>
@@ -75,7 +75,7 @@ internal sealed class Nemesis
         throw new InvariantViolationException($"the sum of the weights exceeds {_totalWeight}");
     }
 
-    /// <summary>Chooses a node. Every other fault affects the leader if there is one, because this finds more bugs.</summary>
+    /// <summary>Chooses a node. Half of the faults target the leader if there is one, because this finds more bugs.</summary>
     private SimulatedNode Choose()
     {
         var nodes = _cluster.Nodes;
@@ -83,7 +83,7 @@ internal sealed class Nemesis
         return _random.Below(2) == 0 ? any : nodes.FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader) ?? any;
     }
 
-    /// <summary>Checks often for a new leader, and sometimes causes another fault before its first entry is committed.</summary>
+    /// <summary>Polls for a new leader, and sometimes injects a fault before that leader has committed its first entry.</summary>
     private void Watch()
     {
         if (_isStopped) return;

@@ -8,13 +8,9 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// A node that left its cluster to run alone. It becomes leader, serves its own clients, crashes and restarts, and ends with a reset. Its
-/// disk can be slow. The history of its clients must be linearizable, and its state must match its log.
+/// Drives a solo node, which becomes leader, serves its own clients, crashes, restarts and is finally reset. Its disk may be
+/// slow. The clients' history must be linearizable, and the node's state must match its log.
 /// </summary>
-/// <param name="cluster">The cluster that it left.</param>
-/// <param name="random">The source of random numbers.</param>
-/// <param name="after">Schedules an action, which is cancelled when the faults end.</param>
-/// <param name="alone">The node.</param>
 internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, SimulatedNode alone)
 {
     private const int Clients = 2;
@@ -40,7 +36,7 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
         Run();
     }
 
-    /// <summary>Ends the node by a reset.</summary>
+    /// <summary>Checks the clients' history and resets the solo node.</summary>
     /// <returns>The node of the old cluster. It is not started yet.</returns>
     public SimulatedNode Return()
     {
@@ -48,7 +44,8 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
         Stop();
         foreach (var client in _clients) client.IsStopped = true;
         var verdict = LinearizabilityChecker.Check(new KeyValueModel(), _history);
-        if (!verdict.IsLinearizable) throw new GuaranteeViolationException("Linearizability", $"of {alone.Name}, which had left its cluster: {verdict}");
+        if (!verdict.IsLinearizable)
+            throw new GuaranteeViolationException("Linearizability", $"of {alone.Name}, which had left its cluster: {verdict}");
         return cluster.Reset(alone);
     }
 
@@ -61,7 +58,9 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
         after(s_leadsWithin, () =>
         {
             if (alone.Actors == process && !_isOver && (!alone.IsRunning || alone.Role != Role.Leader))
-                throw new GuaranteeViolationException("Liveness", $"{alone.Name} left its cluster, but is not the leader {s_leadsWithin.TotalSeconds} s after its start");
+                throw new GuaranteeViolationException(
+                    "Liveness",
+                    $"{alone.Name} left its cluster, but is not the leader {s_leadsWithin.TotalSeconds} s after its start");
         });
         after(random.Between(s_minRun, s_maxRun), () =>
         {
@@ -79,14 +78,16 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     }
 
     /// <summary>
-    /// Checks the state when no request is in progress. Only then has the node applied exactly the entries that its core knows to be
-    /// applied.
+    /// Compares the store with the log. This is done only when the whole log is applied, because otherwise the store may be ahead
+    /// of the core's applied index.
     /// </summary>
     private void RequireSameState()
     {
         if (!alone.IsRunning || alone.AppliedIndex == 0 || alone.AppliedIndex != alone.Core.Log.LastIndex) return;
         var expected = alone.Invariants.Snapshots.DigestAt(alone, alone.AppliedIndex);
         if (alone.Digest != expected)
-            throw new GuaranteeViolationException("SameState", $"{alone.Name} left its cluster and has the state {alone.Digest} at {alone.AppliedIndex}, but its log gives {expected}");
+            throw new GuaranteeViolationException(
+                "SameState",
+                $"solo node {alone.Name} has state {alone.Digest} at {alone.AppliedIndex}, but its log gives {expected}");
     }
 }

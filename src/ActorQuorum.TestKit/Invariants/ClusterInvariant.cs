@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>A condition that must be true at every step of a simulated cluster. Each one has its own file.</summary>
+/// <summary>A condition that must be true at every step of a simulated cluster.</summary>
 internal abstract class ClusterInvariant
 {
     /// <summary>
@@ -14,12 +14,16 @@ internal abstract class ClusterInvariant
     {
     }
 
-    /// <summary>Called after a core has handled an input, but only for invariants that <see cref="InvariantSet"/> lists for this.</summary>
+    /// <summary>
+    /// Called after a core has handled an input. Only the per-step invariants of <see cref="InvariantSet"/> are called.
+    /// </summary>
     public virtual void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
     }
 
-    /// <summary>Called after a core has ended a turn, but only for invariants that <see cref="InvariantSet"/> lists for this.</summary>
+    /// <summary>
+    /// Called after a core has finished a turn. Only the per-step invariants of <see cref="InvariantSet"/> are called.
+    /// </summary>
     public virtual void TurnEnded(SimulatedNode node, Effects effects)
     {
     }
@@ -48,7 +52,6 @@ internal abstract class ClusterInvariant
     {
     }
 
-    /// <summary>Fails the run if <paramref name="holds"/> is false.</summary>
     protected void Require(bool holds, FormattableString otherwise)
     {
         if (!holds) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(otherwise));

@@ -6,13 +6,10 @@ internal sealed record CoverageCounts
     /// <summary>How often a node became leader.</summary>
     public long Elections { get; set; }
 
-    /// <summary>How often a node became leader during a joint configuration.</summary>
     public long JointElections { get; set; }
 
-    /// <summary>How often a leader stepped down.</summary>
     public long StepDowns { get; set; }
 
-    /// <summary>How often a log was truncated.</summary>
     public long Truncations { get; set; }
 
     /// <summary>The number of committed entries, counted on each node.</summary>
@@ -25,15 +22,14 @@ internal sealed record CoverageCounts
 
     public long PartitionsHealed { get; set; }
 
-    /// <summary>The number of nodes that were stopped in an orderly way.</summary>
     public long CleanStops { get; set; }
 
     public long Wipes { get; set; }
 
-    /// <summary>The number of starts refused because of damaged data.</summary>
+    /// <summary>The number of times that a node refused to start because its data was corrupted.</summary>
     public long DamageRefused { get; set; }
 
-    /// <summary>The number of nodes that found out that their state was damaged, and replaced it.</summary>
+    /// <summary>The number of times that a node detected damage to its state and replaced the state.</summary>
     public long Repairs { get; set; }
 
     public long FlippedBits { get; set; }
@@ -47,16 +43,15 @@ internal sealed record CoverageCounts
 
     public long ChunksDamaged { get; set; }
 
-    /// <summary>The number of snapshot chunks that the sender read wrongly. Only the hash of the whole snapshot detects them.</summary>
+    /// <summary>The number of snapshot chunks that the sender misread. Only the hash of the whole snapshot detects them.</summary>
     public long ChunksMisread { get; set; }
 
-    /// <summary>The number of nodes that left their cluster to run alone.</summary>
     public long Solos { get; set; }
 
-    /// <summary>The number of client operations answered by such nodes.</summary>
+    /// <summary>The number of client operations answered by solo nodes.</summary>
     public long AnsweredAlone { get; set; }
 
-    /// <summary>The number of data directories that were reset, including those of nodes that ran alone.</summary>
+    /// <summary>The number of data directories that were reset, including those of solo nodes.</summary>
     public long Resets { get; set; }
 
     /// <summary>The number of configurations that a leader appended.</summary>
@@ -82,17 +77,15 @@ internal sealed record CoverageCounts
 
     public long LeasesExpired { get; set; }
 
-    /// <summary>The number of times that a client took a lock.</summary>
     public long LocksTaken { get; set; }
 
     public long Watches { get; set; }
 
     public long Watched { get; set; }
 
-    /// <summary>The number of watches that ended because of a compaction.</summary>
+    /// <summary>The number of watches that were cancelled by a compaction.</summary>
     public long WatchesCompacted { get; set; }
 
-    /// <summary>Adds the counts of another run.</summary>
     public void Add(CoverageCounts other)
     {
         ArgumentNullException.ThrowIfNull(other);

@@ -18,24 +18,30 @@ internal sealed class InvariantSet
     private readonly Simulation _simulation;
     private readonly List<ClusterInvariant> _all;
 
-    /// <summary>The invariants that check each step of a core. There are only a few, because there are many steps.</summary>
-    private readonly List<ClusterInvariant> _ofSteps = [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes()];
+    /// <summary>
+    /// The per-step invariants, which see every input and turn of a core. The list is short because they run so often.
+    /// </summary>
+    private readonly List<ClusterInvariant> _ofSteps =
+        [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes()];
     private readonly SortedDictionary<int, CoreView> _before = [];
 
-    /// <summary>Creates the invariants. More nodes can be added to the list later.</summary>
-    /// <param name="simulation">The simulation.</param>
-    /// <param name="nodes">The nodes of the cluster.</param>
-    /// <param name="history">The entries that the cluster starts with, from index 1, if it separated from another.</param>
-    public InvariantSet(Simulation simulation, IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)>? history = null)
+    /// <summary>
+    /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a solo cluster,
+    /// <paramref name="history"/> contains the inherited entries, starting at index 1.
+    /// </summary>
+    public InvariantSet(
+        Simulation simulation, IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)>? history = null)
     {
         _simulation = simulation;
         Committed = new(nodes, history ?? []);
         _all =
         [
-            new ElectionSafety(), new ElectedByMajority(Reached), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(), new LogMatching(), Committed, new LeaderCompleteness(Committed),
-            new StateMachineSafety(Committed), new DurableBeforeAcknowledged(), new CommitNeedsCurrentTerm(), new DurableStateSurvivesCrash(),
-            new UnknownDirectoryHasNoVote(), new NoMessageStorm(simulation), new IndexesNeverFall(), Failures, Snapshots = new(Committed, Reached),
-            new OneChangeInFlight(Reached), new LatestConfigurationIsUsed(), new ConfigurationsOverlap(Committed, Reached), new LostDiskStartsEmpty(),
+            new ElectionSafety(), new ElectedByMajority(Reached), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),
+            new LogMatching(), Committed, new LeaderCompleteness(Committed), new StateMachineSafety(Committed),
+            new DurableBeforeAcknowledged(), new CommitNeedsCurrentTerm(), new DurableStateSurvivesCrash(),
+            new UnknownDirectoryHasNoVote(), new NoMessageStorm(simulation), new IndexesNeverFall(), Failures,
+            Snapshots = new(Committed, Reached), new OneChangeInFlight(Reached), new LatestConfigurationIsUsed(),
+            new ConfigurationsOverlap(Committed, Reached), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Reached), Locks = new(simulation, Reached),
             .. _ofSteps,
         ];
@@ -43,30 +49,25 @@ internal sealed class InvariantSet
 
     public CommittedIsDurable Committed { get; }
 
-    /// <summary>Checks why nodes stop themselves.</summary>
     public NoUnexpectedStop Failures { get; } = new();
 
     public SnapshotEqualsLog Snapshots { get; }
 
-    /// <summary>Checks that leases do not expire too early.</summary>
     public LeasesLastTheirTtl Leases { get; }
 
     public LocksAreExclusive Locks { get; }
 
-    /// <summary>Counts of what happened so far.</summary>
     public CoverageCounts Reached { get; } = new();
 
-    /// <summary>Records the run; null for no recording.</summary>
     public RunRecorder? Recorder { get; set; }
 
     /// <summary>
-    /// Called when a follower has received a joint configuration. Do not change a node before the current step has ended.
+    /// Called when a follower has received a joint configuration. The callback must not change a node during the current step.
     /// </summary>
     public Action? JointConfigurationReceived { get; set; }
 
     public void Add(ClusterInvariant invariant) => _all.Add(invariant);
 
-    /// <summary>Checks a node after a step.</summary>
     public void Stepped(SimulatedNode node)
     {
         Recorder?.Stepped(node);

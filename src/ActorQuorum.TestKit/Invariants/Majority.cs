@@ -3,10 +3,10 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Computes majorities independently of the core, so that a bug there cannot hide itself.</summary>
+/// <summary>Computes majorities independently of the core, so that a bug in the core cannot mask itself.</summary>
 internal static class Majority
 {
-    /// <summary>Whether the members for which <paramref name="holds"/> is true are a majority of each configuration in force.</summary>
+    /// <summary>Whether the members that match <paramref name="holds"/> are a majority of each configuration in effect.</summary>
     public static bool Of(Membership membership, Func<MemberId, bool> holds)
     {
         var incoming = membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToImmutableArray();

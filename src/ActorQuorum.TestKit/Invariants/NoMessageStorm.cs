@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Limits the number of messages per second, because nodes that answer each other without end make no progress.</summary>
+/// <summary>Limits the number of messages per second, to detect nodes that are stuck replying to each other.</summary>
 internal sealed class NoMessageStorm(Simulation simulation) : ClusterInvariant
 {
     private const int MaxMessagesPerSecond = 50_000;
@@ -16,6 +16,8 @@ internal sealed class NoMessageStorm(Simulation simulation) : ClusterInvariant
         var second = simulation.Now.Ticks / TimeSpan.TicksPerSecond;
         if (second != _second) (_second, _messages) = (second, 0);
         _messages++;
-        Require(_messages <= MaxMessagesPerSecond, $"more than {MaxMessagesPerSecond} messages in one virtual second, the last a {message.GetType().Name} of {node.Name}");
+        Require(
+            _messages <= MaxMessagesPerSecond,
+            $"more than {MaxMessagesPerSecond} messages in one virtual second; the last was {message.GetType().Name} from {node.Name}");
     }
 }

@@ -3,7 +3,7 @@ namespace ActorQuorum.TestKit.Linearizability;
 /// <summary>Shows why a history is not linearizable: its shortest prefix of calls and returns that no order can explain.</summary>
 public sealed record Counterexample
 {
-    /// <summary>The key of the operations; null if the model has no keys.</summary>
+    /// <summary>The key that the operations access; null if the model has no keys.</summary>
     public required string? Key { get; init; }
 
     /// <summary>The operations of the prefix with this key, in the order of their calls.</summary>
@@ -22,14 +22,14 @@ public sealed record Counterexample
     public required bool IsShortest { get; init; }
 }
 
-/// <summary>An operation in a form for reports.</summary>
-/// <param name="Number">Its number in the prefix, in the order of calls, from 1.</param>
+/// <summary>An operation as it appears in a report.</summary>
+/// <param name="Number">The operation's one-based position in the prefix, in call order.</param>
 /// <param name="Client">The client.</param>
 /// <param name="Text">The request and the answer, if it is known in the prefix.</param>
 /// <param name="CallTime">The time of the call.</param>
 /// <param name="ReturnTime">The time of the return; null if there was none.</param>
-/// <param name="CallEvent">The number of its call among the events of the prefix, from 0.</param>
-/// <param name="ReturnEvent">The number of its return among these events; null if it was still running at the end.</param>
+/// <param name="CallEvent">The zero-based position of the call among the events of the prefix.</param>
+/// <param name="ReturnEvent">The position of the return; null if the operation was still running at the end of the prefix.</param>
 public sealed record ShownOperation(int Number, int Client, string Text, long CallTime, long? ReturnTime, int CallEvent, int? ReturnEvent);
 
 /// <summary>An order that explains some of the operations.</summary>
@@ -37,7 +37,7 @@ public sealed record ShownOperation(int Number, int Client, string Text, long Ca
 /// <param name="Steps">The operations in this order.</param>
 public sealed record PartialOrder(string Initial, IReadOnlyList<PartialOrderStep> Steps)
 {
-    /// <summary>The state to which no further operation fits.</summary>
+    /// <summary>The final state, in which none of the remaining operations is legal.</summary>
     public string Final => Steps.Count == 0 ? Initial : Steps[^1].State;
 }
 

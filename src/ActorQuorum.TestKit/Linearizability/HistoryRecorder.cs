@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability;
 
 /// <summary>
-/// Records a history while clients run in any threads. Its clock counts calls and returns, so every event has a different time. Call <see
-/// cref="Call"/> before you send a request, and <see cref="Return"/> after its answer has arrived.
+/// Records a history of concurrent operations. This class is thread-safe. It uses a logical clock, so every event has a distinct
+/// time. Call <see cref="Call"/> before you send a request, and <see cref="Return"/> after the response arrives.
 /// </summary>
 /// <typeparam name="TInput">The type of requests.</typeparam>
 /// <typeparam name="TOutput">The type of answers.</typeparam>
@@ -24,7 +24,7 @@ public sealed class HistoryRecorder<TInput, TOutput>
     /// <summary>Records the call of an operation.</summary>
     /// <param name="client">The client.</param>
     /// <param name="input">The request.</param>
-    /// <returns>A ticket to end the operation. If it never ends, its outcome is unknown.</returns>
+    /// <returns>A ticket for completing the operation. An operation that is never completed has an unknown outcome.</returns>
     public int Call(int client, TInput input)
     {
         lock (_lock)
@@ -46,7 +46,7 @@ public sealed class HistoryRecorder<TInput, TOutput>
         }
     }
 
-    /// <summary>Removes an operation that certainly has no effect, now or later.</summary>
+    /// <summary>Removes an operation that definitely did not take effect and never will.</summary>
     /// <param name="ticket">The result of <see cref="Call"/>.</param>
     public void Refuse(int ticket)
     {

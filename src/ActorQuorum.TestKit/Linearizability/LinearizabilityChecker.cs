@@ -6,20 +6,20 @@ namespace ActorQuorum.TestKit.Linearizability;
 /// <summary>Checks whether a concurrent history could come from a sequential object (Herlihy and Wing 1990).</summary>
 public static class LinearizabilityChecker
 {
-    /// <summary>The default limit for a search: a few seconds, and at most some hundred megabytes.</summary>
+    /// <summary>The default step limit. A search of this size takes a few seconds and at most a few hundred megabytes.</summary>
     public const long DefaultMaxSteps = 10_000_000;
 
     /// <summary>
-    /// Checks a history separately for each key. The history must have every operation with an answer, and every one without an answer that
-    /// may have had an effect. It must not have operations that certainly had no effect.
+    /// Checks a history, one key at a time. The history must contain every operation that returned, and every unanswered
+    /// operation that may have taken effect. It must omit failed operations that definitely had no effect.
     /// </summary>
     /// <typeparam name="TState">The type of states.</typeparam>
     /// <typeparam name="TInput">The type of requests.</typeparam>
     /// <typeparam name="TOutput">The type of answers.</typeparam>
     /// <param name="model">The sequential object.</param>
     /// <param name="history">The operations of the clients, in any order.</param>
-    /// <param name="maxSteps">The limit for the steps of the model in each search.</param>
-    /// <param name="cancellationToken">Ends the check.</param>
+    /// <param name="maxSteps">The maximum number of model steps in each search.</param>
+    /// <param name="cancellationToken">Cancels the check.</param>
     /// <returns>The verdict, with a counterexample if there is one.</returns>
     /// <exception cref="OperationCanceledException">The check was cancelled.</exception>
     public static LinearizabilityResult Check<TState, TInput, TOutput>(

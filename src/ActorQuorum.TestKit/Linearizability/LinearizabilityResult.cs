@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Linearizability.Reporting;
 
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>The result of a check. <see cref="ToString"/> returns it as text, and <see cref="ToHtml"/> as a picture.</summary>
+/// <summary>The result of a check. <see cref="ToString"/> returns it as text, and <see cref="ToHtml"/> as a diagram.</summary>
 public sealed class LinearizabilityResult
 {
     private readonly string? _givenUp;
@@ -17,7 +17,7 @@ public sealed class LinearizabilityResult
     /// <summary>Whether the history is linearizable.</summary>
     public bool IsLinearizable => Verdict == Verdict.Linearizable;
 
-    /// <summary>The number of steps of the model.</summary>
+    /// <summary>The number of model steps that the check took.</summary>
     public long Steps { get; }
 
     /// <summary>The reason if the history is not linearizable, otherwise null.</summary>
@@ -31,10 +31,10 @@ public sealed class LinearizabilityResult
         _ => TextReport.Of(Counterexample!),
     };
 
-    /// <summary>Returns a self-contained HTML page with the verdict, and a picture of the counterexample if there is one.</summary>
+    /// <summary>Returns a self-contained HTML page with the verdict, and a diagram of the counterexample if there is one.</summary>
     public string ToHtml() => HtmlReport.Of(this);
 
-    /// <summary>Writes <see cref="ToHtml"/> to a file, and replaces an existing one.</summary>
+    /// <summary>Writes <see cref="ToHtml"/> to a file, overwriting it if it exists.</summary>
     /// <param name="path">The path of the file. Its directory must exist.</param>
     public void WriteHtml(string path) => File.WriteAllText(path, ToHtml(), new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
 }

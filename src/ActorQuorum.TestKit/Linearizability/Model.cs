@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability;
 
 /// <summary>
-/// A sequential object: its initial state, and the answer and next state of each operation. The checker compares a concurrent history with
-/// it. States are immutable: <see cref="Step"/> returns a new one.
+/// The sequential specification against which a concurrent history is checked: an initial state, and the answer and next state
+/// for each operation. States are immutable, so <see cref="Step"/> returns a new state.
 /// </summary>
 /// <typeparam name="TState">The type of states.</typeparam>
 /// <typeparam name="TInput">The type of requests.</typeparam>
@@ -13,7 +13,7 @@ public abstract class Model<TState, TInput, TOutput>
     /// <summary>The initial state.</summary>
     public abstract TState Initial { get; }
 
-    /// <summary>Compares two states. Without a useful equality, the check is still correct but slow.</summary>
+    /// <summary>Compares two states. Without value equality, the check is still correct but slow.</summary>
     public virtual IEqualityComparer<TState> StateComparer => EqualityComparer<TState>.Default;
 
     /// <summary>
@@ -27,8 +27,8 @@ public abstract class Model<TState, TInput, TOutput>
     public abstract (bool IsLegal, TState Next) Step(TState state, TInput input, Outcome<TOutput> outcome);
 
     /// <summary>
-    /// Whether the operation never changes the state if it has this outcome. This speeds up the search, because such operations are placed
-    /// as soon as they fit. False is always correct. True is wrong for an operation that changes a state.
+    /// Returns whether an operation with this outcome never changes the state. This speeds up the search, which places read-only
+    /// operations as soon as they are legal. Returning false is always safe. Never return true if the state can change.
     /// </summary>
     /// <param name="input">The request.</param>
     /// <param name="outcome">The answer, if it is known.</param>
@@ -41,12 +41,12 @@ public abstract class Model<TState, TInput, TOutput>
     /// <param name="input">The request.</param>
     public virtual object? KeyOf(TInput input) => null;
 
-    /// <summary>Describes an operation for people.</summary>
+    /// <summary>Returns a human-readable description of an operation.</summary>
     /// <param name="input">The request.</param>
     /// <param name="outcome">The answer, if it is known.</param>
     public virtual string Describe(TInput input, Outcome<TOutput> outcome) => $"{input} → {outcome}";
 
-    /// <summary>Describes a state for people.</summary>
+    /// <summary>Returns a human-readable description of a state.</summary>
     /// <param name="state">The state.</param>
     public virtual string DescribeState(TState state) => state?.ToString() ?? "null";
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>An operation of one client. Times can have any unit and any start, because only their order matters.</summary>
+/// <summary>A client's operation. Times can have any unit and origin, because only their order matters.</summary>
 /// <typeparam name="TInput">The type of requests.</typeparam>
 /// <typeparam name="TOutput">The type of answers.</typeparam>
 public sealed record Operation<TInput, TOutput>
@@ -28,7 +28,7 @@ public sealed record Operation<TInput, TOutput>
     /// <param name="callTime">A time before the request was sent.</param>
     public Operation(int client, TInput input, long callTime) => (Client, Input, CallTime) = (client, input, callTime);
 
-    /// <summary>The client, which has its own row in the picture.</summary>
+    /// <summary>The client, which has its own row in the diagram.</summary>
     public int Client { get; }
 
     /// <summary>The request.</summary>

@@ -17,9 +17,9 @@ public readonly record struct Outcome<TOutput>
 
     /// <summary>The answer.</summary>
     /// <exception cref="InvalidOperationException">The outcome is unknown.</exception>
-    public TOutput Output => IsKnown ? _output! : throw new InvalidOperationException("The outcome is unknown: ask IsKnown first.");
+    public TOutput Output => IsKnown ? _output! : throw new InvalidOperationException("The outcome is unknown: check IsKnown first.");
 
-    /// <summary>Whether this answer is possible: it is the known one, or the outcome is unknown.</summary>
+    /// <summary>Returns whether an answer is consistent with this outcome. An unknown outcome admits any answer.</summary>
     /// <param name="output">The answer according to the model.</param>
     public bool Admits(TOutput output) => !IsKnown || EqualityComparer<TOutput>.Default.Equals(_output, output);
 

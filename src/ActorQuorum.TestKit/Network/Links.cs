@@ -12,10 +12,9 @@ internal sealed class Links<TNode>(Simulation simulation)
 
     public TimeSpan MinLatency { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>The longest latency, without the wait for earlier messages.</summary>
+    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
     public TimeSpan MaxLatency { get; set; } = s_usualLatency;
 
-    /// <summary>How many of 1000 messages are lost.</summary>
     public int LostPerThousand { get; set; }
 
     public void Cut(TNode from, TNode to) => _cuts.Add((from, to));
@@ -30,14 +29,12 @@ internal sealed class Links<TNode>(Simulation simulation)
         MaxLatency = s_usualLatency;
     }
 
-    /// <summary>Returns true at random, with this probability per 1000.</summary>
     public bool Chance(int perThousand) => perThousand > 0 && simulation.Random.Below(1000) < perThousand;
 
-    /// <summary>Returns a random delay for the next message. The link keeps the order of messages, like TCP.</summary>
-    /// <param name="from">The sender.</param>
-    /// <param name="to">The receiver.</param>
-    /// <param name="extra">An additional delay.</param>
-    /// <param name="transmission">How long the message occupies the link.</param>
+    /// <summary>
+    /// Returns a random delay for the next message, which occupies the link for <paramref name="transmission"/>. The link
+    /// preserves message order, like TCP.
+    /// </summary>
     public TimeSpan RandomDelay(TNode from, TNode to, TimeSpan extra = default, TimeSpan transmission = default)
     {
         var due = simulation.Now + extra + simulation.Random.Between(MinLatency, MaxLatency);

@@ -8,13 +8,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Network;
 
-/// <summary>A running node on the <see cref="SimulatedNetwork"/>.</summary>
-/// <param name="number">The number of the node.</param>
-/// <param name="identity">The node's identity in messages, and its rules for accepting others.</param>
-/// <param name="actors">The actors that receive its messages.</param>
-/// <param name="isPeer">Whether a member is one of its peers.</param>
-/// <param name="process">Its process.</param>
-/// <param name="cluster">The real cluster of the node, whatever its messages say.</param>
+/// <summary>
+/// A running node on the <see cref="SimulatedNetwork"/>. <paramref name="cluster"/> identifies the cluster that the node really
+/// belongs to, regardless of what its messages claim.
+/// </summary>
 internal sealed class NetworkEndpoint(
     long number, PeerOptions identity, NodeActors actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
 {
@@ -32,7 +29,8 @@ internal sealed class NetworkEndpoint(
 
     private InvariantSet Cluster => cluster;
 
-    public MessageHeader HeaderTo(MemberId member) => new(identity.ClusterId, identity.Self, member, identity.Incarnation, identity.Process) { Contact = identity.Contact };
+    public MessageHeader HeaderTo(MemberId member) =>
+        new(identity.ClusterId, identity.Self, member, identity.Incarnation, identity.Process) { Contact = identity.Contact };
 
     /// <summary>Sends a message to the actor that handles its type, as in production.</summary>
     public void Deliver(MemberId from, PeerMessage message)
@@ -46,19 +44,19 @@ internal sealed class NetworkEndpoint(
         actor.Tell(PeerRouting.Delivery(from, message));
     }
 
-    /// <summary>Tells the node that a connection was lost.</summary>
     public void Lose(MemberId peer) => actors.Node.Tell(new PeerLost(peer));
 
     /// <summary>
-    /// Whether this node accepts messages from the caller, according to the production code. <see cref="IsPeer"/> decides who is a peer,
-    /// because that can change. The other checks have the same result while both processes live.
+    /// Whether the production code accepts messages from the caller. The result is cached, because it stays the same while both
+    /// processes run. The set of peers can change, so <see cref="IsPeer"/> checks that separately.
     /// </summary>
     public bool Admits(NetworkEndpoint caller)
     {
         if (_admitted.TryGetValue(caller, out var known)) return known;
         var isAdmitted = PeerGate.Validate(identity, caller.HeaderTo(identity.Self), isKnown: true) is null;
         if (isAdmitted && caller.Cluster != Cluster)
-            throw new GuaranteeViolationException(nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");
+            throw new GuaranteeViolationException(
+                nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");
         return _admitted[caller] = isAdmitted;
     }
 }

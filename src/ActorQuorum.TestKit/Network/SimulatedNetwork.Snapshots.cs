@@ -4,24 +4,22 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Network;
 
-/// <content>Sending snapshots. Their chunks can be lost, damaged or read wrongly.</content>
+/// <content>Snapshot transfers, whose chunks can be lost, damaged or misread.</content>
 internal sealed partial class SimulatedNetwork
 {
-    /// <summary>The speed of a line with 100 Mbit/s. Other messages are small and take no time.</summary>
+    /// <summary>The bandwidth of a 100 Mbit/s link. Other messages are small and take no time.</summary>
     private const double BytesPerMillisecond = 12_500;
 
-    /// <summary>The number of lost connections of each link.</summary>
+    /// <summary>How often each link has lost its connection.</summary>
     private readonly Dictionary<(MemberId From, MemberId To), int> _cutConnections = [];
 
-    /// <summary>How many of 1000 snapshot messages break their connection. Everything that was being sent is lost.</summary>
+    /// <summary>The rate at which snapshot messages break their connection. All snapshot messages in flight are then lost.</summary>
     public int SnapshotCutPerThousand { get; set; }
 
-    /// <summary>How many of 1000 snapshot chunks arrive damaged.</summary>
     public int DamagedPerThousand { get; set; }
 
     /// <summary>
-    /// How many of 1000 snapshot chunks are read wrongly by the sender. Their checksum is correct, but the hash of the whole snapshot is
-    /// not.
+    /// The rate at which the sender misreads a chunk. The chunk's checksum then matches, but the snapshot's hash does not.
     /// </summary>
     public int MisreadPerThousand { get; set; }
 
@@ -45,7 +43,8 @@ internal sealed partial class SimulatedNetwork
         }
 
         var carried = message is SnapshotChunk chunk ? Disturbed(chunk) : message;
-        var transmission = TimeSpan.FromMilliseconds(message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
+        var transmission = TimeSpan.FromMilliseconds(
+            message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
         var delay = _links.RandomDelay(link.From, link.To, transmission: transmission);
         var sent = Recorder?.Sent(link.From, link.To, carried, delay);
         target.Process.After(delay, () =>

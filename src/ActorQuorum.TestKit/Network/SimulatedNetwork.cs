@@ -23,36 +23,31 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public TimeSpan MinLatency => _links.MinLatency;
 
-    /// <summary>The longest latency, without the wait for earlier messages.</summary>
+    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
     public TimeSpan MaxLatency
     {
         get => _links.MaxLatency;
         set => _links.MaxLatency = value;
     }
 
-    /// <summary>How many of 1000 messages are lost.</summary>
     public int LostPerThousand
     {
         get => _links.LostPerThousand;
         set => _links.LostPerThousand = value;
     }
 
-    /// <summary>How many of 1000 messages arrive twice.</summary>
     public int DoubledPerThousand { get; set; }
 
-    /// <summary>How many of 1000 Raft messages arrive after later ones, as when a lost connection still had some of them.</summary>
+    /// <summary>The rate at which Raft messages are reordered, as when an old connection delivers them late.</summary>
     public int OvertakenPerThousand { get; set; }
 
-    /// <summary>Drops the messages for which this is true.</summary>
     public Func<MessageInTransit, bool>? Drop { get; set; }
 
-    /// <summary>Delivers the messages for which this is true twice.</summary>
     public Func<MessageInTransit, bool>? Duplicate { get; set; }
 
     /// <summary>Returns an additional delay for a message. Later messages on the link also wait.</summary>
     public Func<MessageInTransit, TimeSpan>? Delay { get; set; }
 
-    /// <summary>Records the messages; null for no recording.</summary>
     public RunRecorder? Recorder { get; set; }
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
@@ -65,7 +60,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         if (!IsCut(member, other)) TellLoss(other, member);
     }
 
-    /// <summary>Closes all connections of a node whose process has ended. The others notice it.</summary>
+    /// <summary>Closes all connections of a node whose process has exited, and notifies its peers.</summary>
     public void Disconnect(MemberId member)
     {
         var gone = _endpoints.GetValueOrDefault(member);
@@ -75,7 +70,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
                 TellLoss(other, member);
     }
 
-    /// <summary>Drops all messages from one node to another. Nobody is notified.</summary>
+    /// <summary>Drops all messages from one node to another. Neither node is notified.</summary>
     public void Cut(MemberId from, MemberId to)
     {
         _links.Cut(from, to);
@@ -94,7 +89,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Sends a message. The result only says whether it was accepted for sending.</summary>
     public bool Send(MemberId from, MemberId to, PeerMessage message)
     {
-        if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source) || !target.Admits(source) || !target.IsPeer(from)) return false;
+        if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
+        if (!target.Admits(source) || !target.IsPeer(from)) return false;
         if (EncodesMessages) message = Decoded(source, target, message);
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
         var hasRules = Drop is not null || Duplicate is not null || Delay is not null;
@@ -116,7 +112,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         return true;
     }
 
-    /// <summary>Returns a message as its receiver decodes it. It shares nothing with the sender.</summary>
+    /// <summary>Encodes and decodes a message, so that the result shares no memory with the sender.</summary>
     private static PeerMessage Decoded(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
         var bytes = MessageEncoding.Encode(MessageEncoding.EncodeHeader(source.HeaderTo(target.Identity.Self)), message);
@@ -130,7 +126,6 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     private bool Chance(int perThousand) => _links.Chance(perThousand);
 
-    /// <summary>Delivers a message after a delay. The link keeps the order of messages, like TCP.</summary>
     private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
         Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay));
 

@@ -6,11 +6,6 @@ using ActorQuorum.Remoting.Messages;
 namespace ActorQuorum.TestKit.Network;
 
 /// <summary>The connections of one node to the <see cref="SimulatedNetwork"/>.</summary>
-/// <param name="network">The network.</param>
-/// <param name="self">The node.</param>
-/// <param name="peers">The other nodes known at the start.</param>
-/// <param name="watch">Called with each Raft message before it is sent.</param>
-/// <param name="acceptsUnknownPeers">Whether messages from unknown nodes are accepted now.</param>
 internal sealed class SimulatedPeers(
     SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<RaftMessage> watch, Func<bool> acceptsUnknownPeers)
     : IPeers

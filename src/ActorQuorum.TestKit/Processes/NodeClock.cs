@@ -9,7 +9,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
     private TimeSpan _localThen = simulation.Now;
     private long _drift;
 
-    /// <summary>The speed error in parts per million; negative if the clock is slow.</summary>
+    /// <summary>The drift in parts per million; negative if the clock is slow.</summary>
     public long DriftPerMillion
     {
         get => _drift;
@@ -20,7 +20,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
         }
     }
 
-    /// <summary>The process on this machine. The clock's timers end with it.</summary>
+    /// <summary>The process on this machine. The clock's timers stop when that process exits.</summary>
     internal SimulatedProcess? Process { get; set; }
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -41,5 +41,6 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
         return timer;
     }
 
-    private static TimeSpan Scaled(TimeSpan time, long numerator, long denominator) => new((long)((Int128)time.Ticks * numerator / denominator));
+    private static TimeSpan Scaled(TimeSpan time, long numerator, long denominator) =>
+        new((long)((Int128)time.Ticks * numerator / denominator));
 }

@@ -3,7 +3,9 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Gives the dispatchers of a <see cref="SimulatedProcess"/> an executor without threads. Akka creates it from the configuration.</summary>
+/// <summary>
+/// Gives the dispatchers of a <see cref="SimulatedProcess"/> an executor without threads. Akka creates it from the configuration.
+/// </summary>
 internal sealed class SimulatedExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {

@@ -41,12 +41,6 @@ internal sealed class SimulatedProcess
     private TimeSpan _pausedUntil;
 
     /// <summary>Starts a process with an empty actor system.</summary>
-    /// <param name="simulation">The simulation that runs it.</param>
-    /// <param name="node">The number of its machine, for the trace.</param>
-    /// <param name="clock">The clock of its machine.</param>
-    /// <param name="maxTurnDelay">Returns the longest random delay before a turn of an actor; null for none.</param>
-    /// <param name="name">The name of its actor system.</param>
-    /// <param name="settings">Settings created by <see cref="SetupOf"/>; null for the default.</param>
     public SimulatedProcess(
         Simulation simulation, long node, NodeClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null)
@@ -66,7 +60,8 @@ internal sealed class SimulatedProcess
     internal static SimulatedProcess? Running => s_current;
 
     /// <summary>The process for which Akka creates an executor or a scheduler.</summary>
-    internal static SimulatedProcess Current => s_current ?? throw new InvalidOperationException("no simulated process runs on this thread");
+    internal static SimulatedProcess Current =>
+        s_current ?? throw new InvalidOperationException("no simulated process runs on this thread");
 
     public ActorSystem System { get; }
 
@@ -81,7 +76,7 @@ internal sealed class SimulatedProcess
     /// <summary>Called before a mailbox runs.</summary>
     public Action<IRunnable>? Serving { get; init; }
 
-    /// <summary>Returns false to ignore a mailbox that has messages, or (null) a timer. Null accepts all.</summary>
+    /// <summary>Returns false to discard work. The argument is the mailbox to run, or null for a timer.</summary>
     public Func<IRunnable?, bool>? Accepts { get; init; }
 
     public bool IsStopped => Lifetime.IsOver;
@@ -89,33 +84,29 @@ internal sealed class SimulatedProcess
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
 
-    private static string ExecutorName => $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
+    private static string ExecutorName =>
+        $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
-    /// <summary>Returns the environment for a node's actors in this process.</summary>
-    /// <param name="turnLimit">The largest number of messages in one turn.</param>
-    /// <param name="latency">Returns the latency of the disk.</param>
-    public ActorEnvironment EnvironmentOf(int turnLimit, Func<DiskLatency> latency) => new(System, Clock, Lifetime, _ => new SimulatedDiskThread(this, latency))
-    {
-        LimitTurn = waiting =>
+    public ActorEnvironment EnvironmentOf(int turnLimit, Func<DiskLatency> latency) =>
+        new(System, Clock, Lifetime, _ => new SimulatedDiskThread(this, latency))
         {
-            Trace(TraceKind.Turn, waiting);
-            return 1 + (int)Draw(Math.Min(turnLimit, 2 * waiting));
-        },
-    };
+            LimitTurn = waiting =>
+            {
+                Trace(TraceKind.Turn, waiting);
+                return 1 + (int)Draw(Math.Min(turnLimit, 2 * waiting));
+            },
+        };
 
     /// <summary>Returns the settings of a simulated system. Creating them is slow, so they should be reused.</summary>
-    /// <param name="above">Settings that replace those of the simulator.</param>
-    /// <param name="below">Settings that the simulator can replace.</param>
     public static BootstrapSetup SetupOf(Config above, Config below) =>
         BootstrapSetup.Create().WithConfig(above.WithFallback(Simulated).WithFallback(below).WithFallback(Default));
 
-    /// <summary>Ends the process between two steps, like kill -9.</summary>
+    /// <summary>Terminates the process between two steps, like kill -9.</summary>
     public void Crash() => Lifetime.End();
 
-    /// <summary>Stops the process for some time. Messages and timers wait.</summary>
+    /// <summary>Suspends the process. Messages and timers are deferred until it resumes.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = _simulation.Now + duration;
 
-    /// <summary>Returns a random number below <paramref name="bound"/>.</summary>
     public long Draw(long bound) => _simulation.Random.Below(bound);
 
     /// <summary>Runs an action in this process. Exceptions are passed to the caller.</summary>
@@ -133,7 +124,6 @@ internal sealed class SimulatedProcess
         }
     }
 
-    /// <summary>Records what this process does.</summary>
     public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _node, detail);
 
     public void After(TimeSpan delay, Action happening)

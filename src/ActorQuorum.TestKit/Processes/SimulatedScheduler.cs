@@ -6,7 +6,8 @@ using Akka.Event;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>Schedules messages and actions in virtual time. Akka creates it from the configuration.</summary>
-internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log) : SchedulerBase(settings, log), IDateTimeOffsetNowTimeProvider
+internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log)
+    : SchedulerBase(settings, log), IDateTimeOffsetNowTimeProvider
 {
     private readonly SimulatedProcess _process = SimulatedProcess.Current;
 
@@ -16,7 +17,8 @@ internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log) :
 
     protected override DateTimeOffset TimeNow => _process.Clock.GetUtcNow();
 
-    protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+    protected override void InternalScheduleTellOnce(
+        TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
         Once(delay, () => receiver.Tell(message, sender), cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
@@ -25,12 +27,14 @@ internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log) :
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) => Once(delay, action, cancelable);
 
-    protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) => Once(delay, action.Run, cancelable);
+    protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
+        Once(delay, action.Run, cancelable);
 
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
         Repeatedly(initialDelay, interval, action, cancelable);
 
-    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Repeatedly(initialDelay, interval, action.Run, cancelable);
 
     private void Once(TimeSpan delay, Action action, ICancelable? cancelable) => _process.After(_process.Clock.Virtual(delay), () =>

@@ -4,7 +4,7 @@ using Akka.Dispatch;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>
-/// Runs everything in one thread and in virtual time. Work that is ready runs in a random order. Time advances only when nothing is ready.
+/// Runs everything on a single thread in virtual time. Work that is ready runs in a random order. Time advances only when nothing is ready.
 /// The same seed gives the same run.
 /// </summary>
 internal sealed class Simulation(ulong seed)
@@ -31,9 +31,7 @@ internal sealed class Simulation(ulong seed)
     /// </summary>
     public Comparison<IRunnable>? Order { get; init; }
 
-    /// <summary>
-    /// The largest number of steps without progress of time. More steps mean that actors send each other messages without end.
-    /// </summary>
+    /// <summary>The maximum number of steps before virtual time must advance. Exceeding it indicates an endless message loop.</summary>
     public int MaxStepsPerMoment { get; init; } = 1_000_000;
 
     /// <summary>Schedules a mailbox. The seed determines the order.</summary>
@@ -46,7 +44,7 @@ internal sealed class Simulation(ulong seed)
 
     public void After(TimeSpan delay, Action happening) => _events.Enqueue(happening, (Now + delay, _sequence++));
 
-    /// <summary>Runs until <paramref name="isReached"/> is true, but at most for <paramref name="within"/> in virtual time.</summary>
+    /// <summary>Runs until <paramref name="isReached"/> is true or <paramref name="within"/> has elapsed in virtual time.</summary>
     /// <returns>Whether the condition became true.</returns>
     public bool RunUntil(Func<bool> isReached, TimeSpan within)
     {
@@ -96,6 +94,8 @@ internal sealed class Simulation(ulong seed)
     {
         if (Now != _moment) (_moment, _stepsAtMoment) = (Now, 0);
         if (++_stepsAtMoment > MaxStepsPerMoment)
-            throw new GuaranteeViolationException("TimeMovesOn", FormattableString.Invariant($"more than {MaxStepsPerMoment} steps at {Now.TotalSeconds} s, and no end of them"));
+            throw new GuaranteeViolationException(
+                "TimeMovesOn",
+                FormattableString.Invariant($"more than {MaxStepsPerMoment} steps at {Now.TotalSeconds} s without time advancing"));
     }
 }

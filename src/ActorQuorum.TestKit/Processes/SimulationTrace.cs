@@ -37,7 +37,6 @@ internal sealed class SimulationTrace
 
     public ulong Hash { get; private set; } = 0xCBF29CE484222325;
 
-    /// <summary>The writer for the text; null for none.</summary>
     public TextWriter? Writer { get; set; }
 
     /// <summary>The last recorded lines. Faults and clients are always recorded, and other events only with a writer.</summary>

@@ -3,18 +3,15 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Recording;
 
-/// <summary>The fields of a message that a reader needs. Fields that its kind does not have are null.</summary>
-/// <param name="Kind">The type of the message.</param>
-/// <param name="Term">The term that it is about.</param>
+/// <summary>The message fields that the replay page shows. Fields that do not apply to the message type are null.</summary>
 internal sealed record RecordedMessage(string Kind, long? Term = null)
 {
-    /// <summary>Whether it belongs to a pre-vote.</summary>
     public bool? IsPreVote { get; init; }
 
     /// <summary>Whether the vote was given, or the entries were accepted.</summary>
     public bool? IsGranted { get; init; }
 
-    /// <summary>The last entry of the candidate, the entry before those sent, or the last entry that matches.</summary>
+    /// <summary>The candidate's last index (RequestVote), the previous index (AppendEntries) or the match index (its reply).</summary>
     public long? Index { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/>.</summary>
@@ -26,7 +23,6 @@ internal sealed record RecordedMessage(string Kind, long? Term = null)
     /// <summary>The leader's commit index.</summary>
     public long? Commit { get; init; }
 
-    /// <summary>Returns the fields of a message.</summary>
     public static RecordedMessage Of(PeerMessage message) => message switch
     {
         Consensus(var raft) => Of(raft),
@@ -42,11 +38,16 @@ internal sealed record RecordedMessage(string Kind, long? Term = null)
             // A pre-vote is about the next term.
             RequestVote request => plain with
             {
-                Term = request.IsPreVote ? request.Term + 1 : request.Term, IsPreVote = request.IsPreVote, Index = request.LastLogIndex, IndexTerm = request.LastLogTerm,
+                Term = request.IsPreVote ? request.Term + 1 : request.Term,
+                IsPreVote = request.IsPreVote,
+                Index = request.LastLogIndex,
+                IndexTerm = request.LastLogTerm,
             },
             RequestVoteReply reply => plain with
             {
-                Term = reply.IsPreVote ? reply.RequestTerm + 1 : reply.RequestTerm, IsPreVote = reply.IsPreVote, IsGranted = reply.IsGranted,
+                Term = reply.IsPreVote ? reply.RequestTerm + 1 : reply.RequestTerm,
+                IsPreVote = reply.IsPreVote,
+                IsGranted = reply.IsGranted,
             },
             AppendEntries append => plain with
             {

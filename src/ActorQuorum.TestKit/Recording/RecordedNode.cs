@@ -3,32 +3,27 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Recording;
 
-/// <summary>The state of a node in a recording. Members are given by name.</summary>
-/// <param name="Name">The name of the node.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="Vote">The member that got its vote in this term, or null.</param>
-/// <param name="Start">The last entry that was replaced by a snapshot.</param>
-/// <param name="Terms">The terms of the entries after <paramref name="Start"/>: pairs of a term and the number of its entries.</param>
+/// <summary>
+/// The state of a node in a recording. Members are identified by name. <c>Start</c> is the last compacted index, and <c>Terms</c>
+/// describes the entries after it as [term, count] pairs.
+/// </summary>
 internal sealed record RecordedNode(string Name, long Term, string? Vote, long Start, IReadOnlyList<long[]> Terms)
 {
-    /// <summary>The role; null if the node does not run.</summary>
+    /// <summary>The role; null if the node is not running.</summary>
     public Role? Role { get; init; }
 
-    /// <summary>The known leader, or null.</summary>
     public string? Leader { get; init; }
 
-    /// <summary>The last entry known to be committed; null if the node does not run.</summary>
+    /// <summary>The last entry known to be committed; null if the node is not running.</summary>
     public long? Commit { get; init; }
 
-    /// <summary>Until when it is paused, in microseconds, or null.</summary>
+    /// <summary>The time at which the current pause ends, in microseconds, or null.</summary>
     public long? PausedUntil { get; init; }
 
-    /// <summary>The voters in its configuration; null if the node does not run.</summary>
+    /// <summary>The voters in its configuration; null if the node is not running.</summary>
     public IEnumerable<string?>? Voters { get; init; }
 
     /// <summary>Returns the current state. A stopped node has only what is on its disk.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="nameOf">Returns the name of a member, or null for none.</param>
     public static RecordedNode Of(SimulatedNode node, Func<MemberId, string?> nameOf)
     {
         if (!node.IsRunning || !node.HasProcess)
@@ -45,11 +40,11 @@ internal sealed record RecordedNode(string Name, long Term, string? Vote, long S
         };
     }
 
-    /// <summary>Returns the names of the voters. During a change, those of both configurations.</summary>
+    /// <summary>Returns the names of the voters, including the outgoing voters of a joint configuration.</summary>
     public static IEnumerable<string?> VotersOf(Membership membership, Func<MemberId, string?> nameOf) =>
         membership.Members.Where(member => !member.IsLearner).Select(member => nameOf(member.Id)).Order(StringComparer.Ordinal);
 
-    /// <summary>Combines equal terms in a row.</summary>
+    /// <summary>Run-length encodes terms as [term, count] pairs.</summary>
     public static IReadOnlyList<long[]> Runs(IEnumerable<long> terms)
     {
         List<long[]> runs = [];

@@ -7,7 +7,6 @@ namespace ActorQuorum.TestKit.Recording;
 /// <summary>One virtual second of a recording: the state at its beginning, and its events, as JSON.</summary>
 internal sealed class RecordedSlice
 {
-    /// <summary>The greatest size of the events.</summary>
     private const int MaxBytes = 8 << 20;
 
     private static readonly JsonSerializerOptions s_json = new()
@@ -20,21 +19,14 @@ internal sealed class RecordedSlice
     private readonly ArrayBufferWriter<byte> _events = new();
     private readonly byte[] _state;
 
-    /// <summary>Begins a slice.</summary>
-    /// <param name="start">Its start.</param>
-    /// <param name="state">The state of the cluster at its first event.</param>
     public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, ToJson(state));
 
-    /// <summary>The start in virtual time.</summary>
     public TimeSpan Start { get; }
 
-    /// <summary>The current size.</summary>
     public int SizeBytes => _state.Length + _events.WrittenCount;
 
-    /// <summary>Whether it has no room for more events.</summary>
     public bool IsFull => _events.WrittenCount >= MaxBytes;
 
-    /// <summary>Returns a value as JSON. Null fields are left out.</summary>
     public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
 
     /// <summary>Adds an event, unless the slice is full.</summary>
@@ -45,7 +37,6 @@ internal sealed class RecordedSlice
         _events.Write(ToJson(happening));
     }
 
-    /// <summary>Writes the slice as a JSON object.</summary>
     public void WriteTo(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();

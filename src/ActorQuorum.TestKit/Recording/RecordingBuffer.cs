@@ -1,11 +1,9 @@
 namespace ActorQuorum.TestKit.Recording;
 
 /// <summary>
-/// The slices of a recording. Without a chosen start, it keeps the first and the last slices of the run, because only the end tells which are
-/// wanted. Its memory is limited.
+/// Holds the slices of a recording in bounded memory. If the window has no start time, it keeps both the first and the last
+/// slices, because which of them are shown depends on whether the run fails.
 /// </summary>
-/// <param name="window">The wanted part.</param>
-/// <param name="describe">Returns the current state of the cluster.</param>
 internal sealed class RecordingBuffer(RecordingWindow window, Func<object> describe)
 {
     private const long MaxBytes = 32 << 20;
@@ -15,15 +13,13 @@ internal sealed class RecordingBuffer(RecordingWindow window, Func<object> descr
     private RecordedSlice? _current;
     private TimeSpan _next;
 
-    /// <summary>Returns the slice for an event, or null if the event is not wanted.</summary>
+    /// <summary>Returns the slice for an event, or null if the event is outside the window.</summary>
     public RecordedSlice? At(TimeSpan now)
     {
         if (now >= _next) Begin(new(now.Ticks - (now.Ticks % s_second.Ticks)));
         return _current;
     }
 
-    /// <summary>Returns the wanted slices.</summary>
-    /// <param name="isFailed">Whether the run failed.</param>
     public IReadOnlyCollection<RecordedSlice> Choose(bool isFailed) => isFailed && window.From is null ? _last : _first;
 
     private void Begin(TimeSpan start)
@@ -38,7 +34,7 @@ internal sealed class RecordingBuffer(RecordingWindow window, Func<object> descr
         if (window.From is not null) return;
         _last.Enqueue(_current);
 
-        // One slice more, because the last one ends with the run.
+        // Keep one extra slice, because the end of the run cuts the last slice short.
         while (_last.Peek().Start < start - window.Length || _last.Sum(slice => (long)slice.SizeBytes) > MaxBytes) _last.Dequeue();
     }
 }

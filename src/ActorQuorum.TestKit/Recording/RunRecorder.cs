@@ -6,8 +6,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Recording;
 
 /// <summary>
-/// Records the events of a cluster, so that the replay page can show them. It only observes: the run stays the same. An event has the new
-/// values, not their differences, so it can be applied to a state that already includes it.
+/// Records a cluster's events for the replay page without affecting the run. Events carry absolute values rather than deltas, so
+/// it is safe to apply an event to a state that already reflects it.
 /// </summary>
 internal sealed class RunRecorder
 {
@@ -23,10 +23,6 @@ internal sealed class RunRecorder
     private Exception? _lastFailure;
     private long _messages;
 
-    /// <summary>Creates a recorder.</summary>
-    /// <param name="cluster">The cluster to record.</param>
-    /// <param name="window">The part of the run to keep.</param>
-    /// <param name="cancellationToken">Ends the run with an <see cref="OperationCanceledException"/>.</param>
     public RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
     {
         (_cluster, _cancellationToken) = (cluster, cancellationToken);
@@ -35,15 +31,12 @@ internal sealed class RunRecorder
 
     private long Now => InMicroseconds(_cluster.Now);
 
-    /// <summary>Returns what was recorded.</summary>
-    /// <param name="violation">The guarantee that the run violated at its end, or null.</param>
     public RunRecording End(GuaranteeViolationException? violation) =>
         new(_cluster.Now, violation, RecordedSlice.ToJson(_marks), _slices.Choose(violation is not null));
 
-    /// <summary>Adds an explanation for the reader.</summary>
+    /// <summary>Adds a line of narration to the replay.</summary>
     public void Say(string text) => Add(new { at = Now, @is = "say", text });
 
-    /// <summary>Called after each step of a node.</summary>
     public void Stepped(SimulatedNode node)
     {
         _cancellationToken.ThrowIfCancellationRequested();
@@ -53,13 +46,13 @@ internal sealed class RunRecorder
         Mark("fail", node.Name);
     }
 
-    /// <summary>Called at the end of a turn of a core.</summary>
     public void TurnEnded(SimulatedNode node, Effects effects)
     {
         var (name, core) = (node.Name, node.Core);
         foreach (var change in effects.RoleChanges) Add(name, change);
         var known = _known.GetValueOrDefault(name);
-        if (known.Term != core.Term || known.Vote != core.Vote) Add(new { at = Now, @is = "vote", node = name, term = core.Term, vote = NameOf(core.Vote) });
+        if (known.Term != core.Term || known.Vote != core.Vote)
+            Add(new { at = Now, @is = "vote", node = name, term = core.Term, vote = NameOf(core.Vote) });
         if (effects.Configuration is { Latest: var latest })
             Add(new { at = Now, @is = "members", node = name, voters = RecordedNode.VotersOf(latest, NameOf), isJoint = latest.IsJoint });
         if (effects.Persist is { } persist) Add(name, persist);
@@ -67,7 +60,6 @@ internal sealed class RunRecorder
         _known[name] = (core.Term, core.Vote, core.CommitIndex);
     }
 
-    /// <summary>Called when a node starts.</summary>
     public void Started(SimulatedNode node)
     {
         _known.Remove(node.Name);
@@ -75,7 +67,6 @@ internal sealed class RunRecorder
         Mark("start", node.Name);
     }
 
-    /// <summary>Called when the process of a node has ended.</summary>
     public void Stopped(SimulatedNode node)
     {
         _pausedUntil.Remove(node.Name);
@@ -83,7 +74,6 @@ internal sealed class RunRecorder
         Mark("stop", node.Name);
     }
 
-    /// <summary>Called when a process is paused.</summary>
     public void Paused(SimulatedNode node, TimeSpan duration)
     {
         _pausedUntil[node.Name] = _cluster.Now + duration;
@@ -91,21 +81,16 @@ internal sealed class RunRecorder
         Mark("pause", node.Name);
     }
 
-    /// <summary>Called when the disk of a stopped node was changed.</summary>
-    /// <param name="what">wipe, reset or solo.</param>
-    /// <param name="node">The node.</param>
+    /// <summary>Records a change to a stopped node's disk: "wipe", "reset" or "solo".</summary>
     public void DiskChanged(string what, SimulatedNode node)
     {
         Add(new { at = Now, @is = "disk", what, node = RecordedNode.Of(node, NameOf) });
         Mark("disk", node.Name);
     }
 
-    /// <summary>Called when an operator or a fault does something else to a node.</summary>
-    /// <param name="what">One of the keys of <c>faults</c> in the page's <c>sentences.js</c>.</param>
-    /// <param name="node">The node.</param>
+    /// <summary>Records any other fault. <paramref name="what"/> is a key of <c>faults</c> in the page's <c>sentences.js</c>.</summary>
     public void Disturbed(string what, SimulatedNode node) => Add(new { at = Now, @is = "fault", what, node = node.Name });
 
-    /// <summary>Called when the network drops all messages in one direction from now on.</summary>
     public void Cut(MemberId from, MemberId to)
     {
         if (NameOf(from) is not { } source || NameOf(to) is not { } target) return;
@@ -114,7 +99,6 @@ internal sealed class RunRecorder
         _cuts.Add([source, target]);
     }
 
-    /// <summary>Called when the network works again.</summary>
     public void Healed()
     {
         if (_cuts.Count == 0) return;
@@ -123,22 +107,18 @@ internal sealed class RunRecorder
         _cuts.Clear();
     }
 
-    /// <summary>Called when a message is sent.</summary>
-    /// <param name="from">The sender.</param>
-    /// <param name="to">The receiver.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="delay">When it arrives; null if the network loses it.</param>
-    /// <returns>The number of the message.</returns>
+    /// <summary>Records a sent message and returns its id. <paramref name="delay"/> is null if the network drops the message.</summary>
     public long Sent(MemberId from, MemberId to, PeerMessage message, TimeSpan? delay)
     {
         var due = delay is { } flight ? InMicroseconds(_cluster.Now + flight) : (long?)null;
-        Add(new { at = Now, @is = "send", id = ++_messages, from = NameOf(from), to = NameOf(to), due, message = RecordedMessage.Of(message) });
+        Add(new
+        {
+            at = Now, @is = "send", id = ++_messages, from = NameOf(from), to = NameOf(to), due, message = RecordedMessage.Of(message),
+        });
         return _messages;
     }
 
-    /// <summary>Called when a message has arrived, or was lost on its way.</summary>
-    /// <param name="message">Its number; null if it was sent before the recording.</param>
-    /// <param name="isLost">Whether it was lost.</param>
+    /// <summary>Records the arrival or loss of a message. Its id is null if it was sent before recording started.</summary>
     public void Arrived(long? message, bool isLost)
     {
         if (message is { } id) Add(new { at = Now, @is = isLost ? "lose" : "arrive", id });
@@ -148,7 +128,8 @@ internal sealed class RunRecorder
     {
         Add(new
         {
-            at = Now, @is = "role", node, role = change.To, was = change.From, term = change.Term, leader = NameOf(change.Leader), cause = change.Cause,
+            at = Now, @is = "role", node, role = change.To, was = change.From, term = change.Term,
+            leader = NameOf(change.Leader), cause = change.Cause,
             other = NameOf(change.Other), silence = InMicroseconds(change.Silence), votes = change.Votes.Select(NameOf),
         });
         if (change.To == Role.Leader) Mark("lead", node);

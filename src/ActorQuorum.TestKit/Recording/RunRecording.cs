@@ -2,19 +2,14 @@ using System.Text.Json;
 
 namespace ActorQuorum.TestKit.Recording;
 
-/// <summary>A recorded part of a run, for the replay page. All times in the JSON are microseconds of virtual time.</summary>
-/// <param name="End">When the run ended.</param>
-/// <param name="Violation">The guarantee that it violated, or null.</param>
-/// <param name="Marks">The important events of the whole run, as JSON.</param>
-/// <param name="Slices">The recorded part.</param>
-internal sealed record RunRecording(TimeSpan End, GuaranteeViolationException? Violation, byte[] Marks, IReadOnlyCollection<RecordedSlice> Slices)
+/// <summary>
+/// The recorded part of a run, for the replay page. <c>Marks</c> contains the key events of the whole run as JSON. All times in
+/// the JSON are microseconds of virtual time.
+/// </summary>
+internal sealed record RunRecording(
+    TimeSpan End, GuaranteeViolationException? Violation, byte[] Marks, IReadOnlyCollection<RecordedSlice> Slices)
 {
-    /// <summary>Executes a run, and records a part of it.</summary>
-    /// <param name="run">The run.</param>
-    /// <param name="window">The part to record.</param>
-    /// <param name="cancellationToken">Ends the run.</param>
-    /// <returns>The recording, also of a run that failed.</returns>
-    /// <exception cref="OperationCanceledException">The run was cancelled.</exception>
+    /// <summary>Executes a run and records part of it. A failure is stored in the recording instead of being thrown.</summary>
     public static RunRecording Of(SimulationRun run, RecordingWindow window, CancellationToken cancellationToken)
     {
         var recorder = run.Cluster.Record(window, cancellationToken);
@@ -35,7 +30,6 @@ internal sealed record RunRecording(TimeSpan End, GuaranteeViolationException? V
         }
     }
 
-    /// <summary>Writes the recording as JSON.</summary>
     public void WriteTo(Stream stream)
     {
         using var writer = new Utf8JsonWriter(stream, new() { SkipValidation = true });

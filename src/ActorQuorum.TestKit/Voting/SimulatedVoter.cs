@@ -30,7 +30,9 @@ internal sealed class SimulatedVoter
     private long _startedAt;
 
     /// <summary>Creates a machine without starting its node.</summary>
-    public SimulatedVoter(int number, string name, Simulation simulation, VotingNetwork network, Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
+    public SimulatedVoter(
+        int number, string name, Simulation simulation, VotingNetwork network,
+    Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
     {
         (Number, Name, _simulation, _network, _stepped, _stopped) = (number, name, simulation, network, stepped, stopped);
         _clock = new(simulation);
@@ -43,7 +45,7 @@ internal sealed class SimulatedVoter
 
     public int Port { get; private set; }
 
-    /// <summary>The latest start; null before the first.</summary>
+    /// <summary>The node's identity since its latest start; null before the first start.</summary>
     public VotingMember? Self { get; private set; }
 
     /// <summary>The disk, which survives a crash.</summary>
@@ -51,10 +53,8 @@ internal sealed class SimulatedVoter
 
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
 
-    /// <summary>The longest random delay before each turn of its actors.</summary>
     public TimeSpan MaxTurnDelay { get; set; }
 
-    /// <summary>The speed error of its clock in parts per million.</summary>
     public long ClockDriftPerMillion
     {
         get => _clock.DriftPerMillion;
@@ -69,24 +69,21 @@ internal sealed class SimulatedVoter
     /// <summary>Why the node stopped itself, or null.</summary>
     public VotingStop? Stop { get; private set; }
 
-    /// <summary>How long the process has run by its own clock.</summary>
+    /// <summary>The age of the process, according to its own clock.</summary>
     public TimeSpan Age => _clock.GetElapsedTime(_startedAt);
 
     /// <summary>The epoch on disk, as the running process knows it.</summary>
     public VotingEpoch Kept => _epochs?.Kept ?? VotingEpoch.None;
 
-    /// <summary>Whether it acts as master now, by its own clock.</summary>
+    /// <summary>Whether the node is acting as master, according to its own clock.</summary>
     public bool IsActing => IsRunning && Core.IsActing(Age);
 
     public bool Waits { get; private set; }
 
-    /// <summary>Its actors; null if it is not running.</summary>
     public VotingActors? Actors { get; private set; }
 
-    /// <summary>Its core. The node must be running.</summary>
-    public VotingCore Core => Actors?.Core ?? throw new InvalidOperationException($"{Name} does not run");
+    public VotingCore Core => Actors?.Core ?? throw new InvalidOperationException($"{Name} is not running");
 
-    /// <summary>Starts the node with the content of its disk.</summary>
     public void Start(int port, Func<VotingOptions, VotingOptions>? configure = null)
     {
         Port = port;
@@ -116,7 +113,7 @@ internal sealed class SimulatedVoter
     }
 
     /// <summary>
-    /// Ends the process between two steps. <paramref name="mode"/> determines what happens to bytes that were not flushed.
+    /// Kills the process between two steps. <paramref name="mode"/> determines what happens to bytes that were not flushed.
     /// </summary>
     public void Crash(CrashMode mode = CrashMode.ProcessOnly)
     {
@@ -125,7 +122,6 @@ internal sealed class SimulatedVoter
         Disk.Crash(mode);
     }
 
-    /// <summary>Stops the process for some time.</summary>
     public void Pause(TimeSpan duration) => _process?.Pause(duration);
 
     public void Leave()
@@ -134,13 +130,12 @@ internal sealed class SimulatedVoter
     }
 
     public override string ToString() => !IsRunning ? $"{Number} {Name}: down {Stop?.Reason}{Failure?.Message}"
-        : $"{Number} {Name} ({Self!.Id}) {Core.Role}, master {Core.Master?.Name ?? "-"}, epoch {Core.Epoch}, {Core.Participation}, roster {Core.Roster.Stamp.Counter}.{Core.Roster.Stamp.Version} "
-            + $"[{string.Join(' ', Core.Roster.Members.Select(entry => entry.Member.Name))}], others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
+        : $"{Number} {Name} ({Self!.Id}) {Core.Role}, master {Core.Master?.Name ?? "-"}, epoch {Core.Epoch}, {Core.Participation}, "
+            + $"roster {Core.Roster.Stamp.Counter}.{Core.Roster.Stamp.Version} "
+            + $"[{string.Join(' ', Core.Roster.Members.Select(entry => entry.Member.Name))}], "
+            + $"others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
-    /// <summary>
-    /// Returns the environment for the actors. It checks the invariants between the turns of an actor too, because one step can have
-    /// several.
-    /// </summary>
+    /// <summary>Creates an environment that also checks the invariants between turns, because one step can run several turns.</summary>
     private ActorEnvironment EnvironmentOf(SimulatedProcess process)
     {
         var environment = process.EnvironmentOf(TurnMessages, () => DiskLatency);
@@ -154,7 +149,7 @@ internal sealed class SimulatedVoter
         };
     }
 
-    /// <summary>Ends the process after this step. The node's last messages were sent before.</summary>
+    /// <summary>Terminates the process after the current step, so that the node's last messages are still sent.</summary>
     private void OnStopped(SimulatedProcess process, VotingStop stop)
     {
         Stop = stop;

@@ -5,17 +5,15 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>
-/// The nodes that a node of the constant election knows, and its connections to them over the <see cref="VotingNetwork"/>.
-/// </summary>
+/// <summary>A node's known peers in the constant election, and its connections to them over the <see cref="VotingNetwork"/>.</summary>
 internal sealed class SimulatedVotingPeers(MemberId self, VotingNetwork network) : IPeers
 {
     private readonly SortedSet<MemberId> _known = [];
 
-    /// <summary>Whether this node knows another one.</summary>
     public bool Contains(MemberId member) => _known.Contains(member);
 
-    public bool Send(RaftMessage message) => throw new InvalidOperationException($"a node of the constant election sends a {message.GetType().Name}");
+    public bool Send(RaftMessage message) =>
+        throw new InvalidOperationException($"a node of the constant election sends a {message.GetType().Name}");
 
     public bool Send(MemberId to, PeerMessage message) => _known.Contains(to) && network.Send(self, to, message);
 

@@ -5,8 +5,9 @@ using ActorQuorum.TestKit.Voting.Invariants;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// The nodes of a constant election in one thread and in virtual time, which a seed can replay. It uses the production actors and core.
-/// Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at every step.
+/// Runs the nodes of a constant election on a single thread in virtual time, reproducibly from a seed. It uses the production
+/// actors and core. Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at every
+/// step.
 /// </summary>
 internal sealed class VotingCluster
 {
@@ -14,8 +15,6 @@ internal sealed class VotingCluster
     private readonly List<SimulatedVoter> _voters = [];
     private readonly SortedSet<MemberId> _goodbyes = [];
 
-    /// <summary>Creates a network without nodes.</summary>
-    /// <param name="seed">Determines all random choices.</param>
     public VotingCluster(ulong seed)
     {
         Simulation = new(seed);
@@ -23,7 +22,7 @@ internal sealed class VotingCluster
         _invariants = new(this);
     }
 
-    /// <summary>The machines, whether their nodes run or not.</summary>
+    /// <summary>All machines, including those whose node is stopped.</summary>
     public IReadOnlyList<SimulatedVoter> Voters => _voters;
 
     public Simulation Simulation { get; }
@@ -32,12 +31,10 @@ internal sealed class VotingCluster
 
     public TimeSpan Now => Simulation.Now;
 
-    /// <summary>Counts of what happened so far.</summary>
     public VotingCoverage Reached => _invariants.Reached;
 
     public IEnumerable<SimulatedVoter> Running => _voters.Where(voter => voter.IsRunning);
 
-    /// <summary>The nodes that act as master now.</summary>
     public IEnumerable<SimulatedVoter> Masters => Running.Where(voter => voter.IsActing);
 
     /// <summary>Returns the first machine whose node has this name.</summary>
@@ -51,7 +48,8 @@ internal sealed class VotingCluster
         return voter;
     }
 
-    public bool HasSaidGoodbye(MemberId start) => _goodbyes.Contains(start) || _voters.Exists(voter => voter.Self?.Id == start && voter.IsRunning && voter.Core.IsLeaving);
+    public bool HasSaidGoodbye(MemberId start) =>
+        _goodbyes.Contains(start) || _voters.Exists(voter => voter.Self?.Id == start && voter.IsRunning && voter.Core.IsLeaving);
 
     /// <summary>Adds a machine, and starts its node.</summary>
     public SimulatedVoter Start(string name, int port = 8080, Func<VotingOptions, VotingOptions>? configure = null)
@@ -90,21 +88,22 @@ internal sealed class VotingCluster
     public bool IsAgreed(string master, params string[] others)
     {
         if (Running.Count() != 1 + others.Length || Masters.ToArray() is not [var only] || only.Name != master) return false;
-        if (!Running.Select(voter => voter.Name).Order(StringComparer.Ordinal).SequenceEqual(others.Append(master).Order(StringComparer.Ordinal))) return false;
+        var names = Running.Select(voter => voter.Name).Order(StringComparer.Ordinal);
+        if (!names.SequenceEqual(others.Append(master).Order(StringComparer.Ordinal))) return false;
         return IsAgreed();
     }
 
-    /// <summary>Whether one node acts as master, and all running nodes follow it and are its members.</summary>
+    /// <summary>Whether one node acts as master, and all running nodes follow it and are in its roster.</summary>
     public bool IsAgreed()
     {
         if (Masters.ToArray() is not [var master]) return false;
         var roster = master.Core.Roster;
         return !roster.IsChanging && roster.Members.Length == Running.Count()
-            && Running.All(voter => voter.Core.Master?.Id == master.Self!.Id && voter.Core.Epoch == master.Core.ActingEpoch && voter.Core.Roster.Stamp == roster.Stamp
+            && Running.All(voter => voter.Core.Master?.Id == master.Self!.Id && voter.Core.Epoch == master.Core.ActingEpoch
+                && voter.Core.Roster.Stamp == roster.Stamp
                 && roster.Contains(voter.Self!.Id));
     }
 
-    /// <summary>Runs until they agree.</summary>
     public TimeSpan RunUntilAgreed(double withinSeconds, string master, params string[] others) =>
         RunUntil(() => IsAgreed(master, others), $"{master} is master of {string.Join(", ", others)}", withinSeconds);
 

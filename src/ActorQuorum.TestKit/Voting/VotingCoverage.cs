@@ -8,15 +8,13 @@ internal sealed record VotingCoverage
     /// <summary>How often a node began to act as master.</summary>
     public long Masterships { get; set; }
 
-    /// <summary>How often a master stopped.</summary>
     public long StepDowns { get; set; }
 
-    /// <summary>How often a master stopped because it had not heard from a majority in time.</summary>
+    /// <summary>How often a master stepped down because it had not heard from a majority in time.</summary>
     public long LeasesLost { get; set; }
 
     public long Formations { get; set; }
 
-    /// <summary>How often a node joined another formation.</summary>
     public long FormationSwitches { get; set; }
 
     /// <summary>How often a node waited for a majority.</summary>
@@ -28,7 +26,7 @@ internal sealed record VotingCoverage
     /// <summary>The number of nodes that stopped after a split vote.</summary>
     public long SplitStops { get; set; }
 
-    /// <summary>The number of nodes that left with a goodbye.</summary>
+    /// <summary>The number of nodes that left gracefully.</summary>
     public long Dispatches { get; set; }
 
     /// <summary>The number of nodes that stopped because their name was taken.</summary>
@@ -38,7 +36,6 @@ internal sealed record VotingCoverage
 
     public long Messages { get; set; }
 
-    /// <summary>Adds the counts of another run.</summary>
     public void Add(VotingCoverage other)
     {
         ArgumentNullException.ThrowIfNull(other);

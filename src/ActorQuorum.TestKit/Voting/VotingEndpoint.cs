@@ -10,8 +10,9 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>One start of a node on the <see cref="VotingNetwork"/>: its connections and its datagrams.</summary>
-internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network) : IBroadcast
+/// <summary>A node's process on the <see cref="VotingNetwork"/>, with its connections and datagrams.</summary>
+internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network)
+    : IBroadcast
 {
     private readonly PeerOptions _options = VotingPeers.OptionsOf(clusterId, member, process.Clock);
     private readonly IPAddress _address = IPAddress.Parse(member.Host);
@@ -25,13 +26,13 @@ internal sealed class VotingEndpoint(int number, VotingMember member, ulong clus
 
     public SimulatedVotingPeers Peers { get; } = new(member.Id, network);
 
-    /// <summary>Its actors; null while it starts.</summary>
+    /// <summary>The node's actors; null during startup.</summary>
     public VotingActors? Actors { get; set; }
 
     public MessageHeader HeaderFor(VotingEndpoint to) =>
         new(_options.ClusterId, member.Id, to.Member.Id, _options.Incarnation, member.Id.Value) { Contact = _options.Contact };
 
-    /// <summary>Handles a message as the production code does: checks it, and tells the actor of its kind.</summary>
+    /// <summary>Validates a message and routes it to the responsible actor, as the production code does.</summary>
     public void Receive(in MessageHeader header, PeerMessage message)
     {
         if (Actors is null) return;
@@ -50,7 +51,6 @@ internal sealed class VotingEndpoint(int number, VotingMember member, ulong clus
         actor.Tell(PeerRouting.Delivery(header.From, message));
     }
 
-    /// <summary>Tells the node that a connection was closed.</summary>
     public void Lose(VotingMember peer)
     {
         if (Peers.Contains(peer.Id)) Actors?.Election.Tell(new PeerLost(peer.Id));

@@ -3,19 +3,19 @@ namespace ActorQuorum.TestKit.Voting;
 /// <summary>The faults that the simulator can cause in a constant election.</summary>
 internal enum VotingFaultKind
 {
-    /// <summary>A process dies, and is started again later.</summary>
+    /// <summary>A process crashes and is restarted later.</summary>
     Crash,
 
-    /// <summary>A process dies, and is started again at once.</summary>
+    /// <summary>A process crashes and is restarted almost immediately.</summary>
     Restart,
 
-    /// <summary>A process dies, and its node returns on another port.</summary>
+    /// <summary>A process crashes and is restarted on another port.</summary>
     Move,
 
     /// <summary>A process is paused for some time.</summary>
     Pause,
 
-    /// <summary>Some nodes are disconnected from the others, in some cases long enough for a second formation.</summary>
+    /// <summary>Some nodes are disconnected from the others, sometimes long enough to start a second formation.</summary>
     Partition,
 
     /// <summary>One direction between two nodes is cut.</summary>
@@ -29,7 +29,7 @@ internal enum VotingFaultKind
     /// <summary>Messages have a long latency.</summary>
     SlowNetwork,
 
-    /// <summary>Messages arrive after later ones, or twice.</summary>
+    /// <summary>Messages are reordered or duplicated.</summary>
     Stray,
 
     /// <summary>A clock is up to 15 % too fast or too slow.</summary>
@@ -37,7 +37,7 @@ internal enum VotingFaultKind
 
     SlowDisk,
 
-    /// <summary>A node's actors get too little processor time.</summary>
+    /// <summary>A node's actors are starved of CPU time.</summary>
     Starve,
 
     /// <summary>A node is asked to leave, and returns later.</summary>

@@ -7,8 +7,8 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// Causes random faults in a constant election, which a seed can replay. Each seed disables some faults and gives the others different
-/// weights.
+/// Injects random faults into a constant election, reproducibly from a seed. Each seed disables some faults and weights the rest
+/// differently.
 /// </summary>
 internal sealed class VotingNemesis
 {
@@ -26,19 +26,24 @@ internal sealed class VotingNemesis
     private int _twins;
     private bool _isStopped;
 
-    public VotingNemesis(VotingCluster cluster, ulong seed, IReadOnlyCollection<VotingFaultKind> faults, Func<VotingOptions, VotingOptions> configure)
+    public VotingNemesis(
+        VotingCluster cluster, ulong seed, IReadOnlyCollection<VotingFaultKind> faults, Func<VotingOptions, VotingOptions> configure)
     {
         _cluster = cluster;
         _random = new(seed ^ 0x0DD5_EED5);
         _configure = configure;
-        _weighted = [.. faults.Order().Where(_ => _random.Below(3) > 0).SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings)))];
+        _weighted =
+        [
+            .. faults.Order().Where(_ => _random.Below(3) > 0)
+                .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
+        ];
         After(_random.Between(TimeSpan.Zero, s_maxBreak), StartFault);
         After(s_round, RestartStopped);
     }
 
     public static ImmutableArray<VotingFaultKind> All { get; } = [.. Enum.GetValues<VotingFaultKind>()];
 
-    /// <summary>Ends all faults. Only the clocks keep a small error. Missing nodes are then started at once.</summary>
+    /// <summary>Ends all faults except clock drift. Call <see cref="StartMissing"/> to restart the stopped nodes.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -69,7 +74,7 @@ internal sealed class VotingNemesis
         After(_random.Between(s_round / 2, s_maxBreak), StartFault);
     }
 
-    /// <summary>Chooses a node. Every other fault affects a master if there is one.</summary>
+    /// <summary>Chooses a node. Half of the faults target a master if there is one.</summary>
     private SimulatedVoter Choose()
     {
         var any = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
@@ -90,8 +95,12 @@ internal sealed class VotingNemesis
             case VotingFaultKind.LostDatagrams: _cluster.Network.LostDatagramsPerThousand = 500 + (int)_random.Below(500); break;
             case VotingFaultKind.SlowNetwork: Slow(duration); break;
             case VotingFaultKind.Stray: _cluster.Network.StrayPerThousand = (int)_random.Below(200); break;
-            case VotingFaultKind.ClockDrift: voter.ClockDriftPerMillion = _random.Below((2 * MaxDriftPerMillion) + 1) - MaxDriftPerMillion; break;
-            case VotingFaultKind.SlowDisk: voter.DiskLatency = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(10 + _random.Below(900))); break;
+            case VotingFaultKind.ClockDrift:
+                voter.ClockDriftPerMillion = _random.Below((2 * MaxDriftPerMillion) + 1) - MaxDriftPerMillion;
+                break;
+            case VotingFaultKind.SlowDisk:
+                voter.DiskLatency = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(10 + _random.Below(900)));
+                break;
             case VotingFaultKind.Starve: Starve(voter, duration); break;
             case VotingFaultKind.Dispatch: voter.Leave(); break;
             case VotingFaultKind.Twin: StartTwin(voter); break;
@@ -156,7 +165,9 @@ internal sealed class VotingNemesis
         Start(_cluster.Add(voter.Name), voter.Port);
     }
 
-    /// <summary>Restarts stopped nodes after some time, like an operator. If two nodes have the same name, only one is running.</summary>
+    /// <summary>
+    /// Restarts stopped nodes after a delay, as an operator would, unless another node with the same name is running.
+    /// </summary>
     private void RestartStopped()
     {
         foreach (var voter in _cluster.Voters)

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// The network of a simulated constant election. Datagrams may be lost. Messages keep their order, except for strays. Nodes are not told
-/// about a cut, so a node behind one seems to be silent.
+/// The network of a simulated constant election. Datagrams may be lost. Messages arrive in order, unless
+/// <see cref="StrayPerThousand"/> is set. Nodes are not notified of a cut link, so the peer simply appears silent.
 /// </summary>
 /// <param name="simulation">The simulation that runs the network.</param>
 /// <param name="usesBytes">Whether messages are encoded and decoded as in production.</param>
@@ -18,21 +18,20 @@ internal sealed class VotingNetwork(Simulation simulation, bool usesBytes)
 
     public TimeSpan MinLatency { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>The longest latency, without the wait for earlier messages.</summary>
+    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
     public TimeSpan MaxLatency { get; set; } = TimeSpan.FromMilliseconds(2);
 
     public int LostDatagramsPerThousand { get; set; }
 
-    /// <summary>How many of a thousand messages arrive late or twice.</summary>
+    /// <summary>The rate at which messages are reordered or duplicated.</summary>
     public int StrayPerThousand { get; set; }
 
     /// <summary>How many messages each machine sent.</summary>
     public SortedDictionary<int, long> SentBy { get; } = [];
 
-    /// <summary>Connects a start of a node to the network.</summary>
     public void Join(VotingEndpoint endpoint) => _endpoints[endpoint.Member.Id] = endpoint;
 
-    /// <summary>A process has ended. The others see their connections close, except behind a cut.</summary>
+    /// <summary>Removes a process that has exited. Its peers see their connections close, unless the link is cut.</summary>
     public void Leave(MemberId id)
     {
         if (!_endpoints.Remove(id, out var gone)) return;

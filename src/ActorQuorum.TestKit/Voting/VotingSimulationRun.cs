@@ -20,18 +20,13 @@ internal sealed record VotingSimulationOptions
     public TextWriter? Trace { get; init; }
 }
 
-/// <summary>The result of a run of the constant election.</summary>
-/// <param name="Seed">Its seed.</param>
-/// <param name="TraceHash">A hash of all events.</param>
-/// <param name="Virtual">The duration in virtual time.</param>
-/// <param name="SettleTime">The time from the end of the faults until all nodes agreed.</param>
-/// <param name="Steps">The number of turns and events.</param>
-/// <param name="Reached">Counts of what happened.</param>
-internal sealed record VotingSimulationReport(ulong Seed, ulong TraceHash, TimeSpan Virtual, TimeSpan SettleTime, long Steps, VotingCoverage Reached);
+/// <summary>The result of a run. <c>SettleTime</c> is the time from the end of the faults until all nodes agreed.</summary>
+internal sealed record VotingSimulationReport(
+    ulong Seed, ulong TraceHash, TimeSpan Virtual, TimeSpan SettleTime, long Steps, VotingCoverage Reached);
 
 /// <summary>
-/// A run of the constant election. First there are faults, and all invariants are checked at every step (safety). Then the faults end, and
-/// all nodes must follow one master within a limited time (liveness).
+/// A run of the constant election. First, faults are injected and all invariants are checked at every step (safety). Then the
+/// faults stop, and all nodes must follow one master within a time limit (liveness).
 /// </summary>
 internal sealed class VotingSimulationRun
 {
@@ -40,7 +35,6 @@ internal sealed class VotingSimulationRun
     private readonly VotingSimulationOptions _options;
     private readonly SplitMix64 _random;
 
-    /// <summary>Creates the nodes without running them.</summary>
     public VotingSimulationRun(VotingSimulationOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -55,12 +49,9 @@ internal sealed class VotingSimulationRun
     /// <summary>The nodes, for inspection after a failure.</summary>
     internal VotingCluster Cluster { get; }
 
-    /// <summary>Describes all nodes.</summary>
-    /// <returns>One line per node.</returns>
     public string Describe() => Cluster.Describe();
 
     /// <summary>Runs the whole simulation.</summary>
-    /// <returns>The result.</returns>
     /// <exception cref="GuaranteeViolationException">A guarantee was violated.</exception>
     public VotingSimulationReport Execute()
     {
@@ -90,12 +81,14 @@ internal sealed class VotingSimulationRun
             if (Cluster.Simulation.RunUntil(IsAtRest, s_sweep)) return Cluster.Now - from;
         }
 
-        throw new GuaranteeViolationException("Liveness", $"no agreement on one master within {SettleSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
+        throw new GuaranteeViolationException(
+            "Liveness",
+            $"no agreement on one master within {SettleSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
     }
 
     private long _lookedAt;
 
-    /// <summary>Checks rarely whether the nodes agree, because the check is expensive.</summary>
+    /// <summary>Whether the nodes agree. The check is expensive, so it runs only every 50 steps.</summary>
     private bool IsAtRest()
     {
         if (Cluster.Simulation.Steps < _lookedAt) return false;

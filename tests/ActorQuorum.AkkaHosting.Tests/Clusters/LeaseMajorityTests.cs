@@ -5,10 +5,10 @@ namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 
 public sealed class LeaseMajorityTests
 {
-    /// <summary>The leases of other projects fail in this case, and then the whole cluster shuts down (Akka.Management #3397).</summary>
+    /// <summary>Other lease implementations fail in this scenario, which shuts down the whole cluster (Akka.Management #3397).</summary>
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task A_partition_leaves_exactly_one_side_even_if_the_quorum_loses_its_leader_at_the_same_time()
+    public async Task Exactly_one_side_survives_a_partition_even_if_the_quorum_loses_its_leader_at_the_same_time()
     {
         await using var quorum = await OwnCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();

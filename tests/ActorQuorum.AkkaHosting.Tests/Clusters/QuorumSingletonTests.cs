@@ -38,14 +38,14 @@ public sealed class QuorumSingletonTests
             (await WhereAsync()).Distinct().ShouldBe([AddressOf(leader)]);
         });
 
-        // The node stops, but the actor system continues. The singleton must still end.
+        // The singleton must stop with its node, even though the actor system keeps running.
         await leader.StopAsync();
         var survivors = quorum.Nodes.Where(node => node != leader).ToArray();
         hosts.Remove(leader, out var stopped);
         await Leadership.CheckAsync(survivors, async next =>
         {
             (await WhereAsync()).Distinct().ShouldBe([AddressOf(next)]);
-            await Eventually.ShouldBeAsync(() => runs.Running.SequenceEqual([AddressOf(next)]), "the other singletons have ended");
+            await Eventually.ShouldBeAsync(() => runs.Running.SequenceEqual([AddressOf(next)]), "the other singletons have stopped");
         });
         tokens.Last().ShouldBeGreaterThan(tokens.First());
         foreach (var host in hosts.Values.Append(stopped!))
@@ -62,7 +62,7 @@ public sealed class QuorumSingletonTests
 
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task A_quorum_singleton_that_stops_itself_starts_again_on_the_same_leader()
+    public async Task A_quorum_singleton_that_stops_itself_is_restarted_on_the_same_leader()
     {
         await using var quorum = await OwnCluster.StartAsync(1);
         var (node, starts) = (await quorum.LeaderAsync(), 0);

@@ -6,15 +6,17 @@ using Akka.Hosting;
 
 namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 
-/// <summary>The worst case: each side of a partition removes the other one and continues. Only the lease keeps singletons and entities unique.</summary>
+/// <summary>
+/// The worst case: each side of a partition downs the other and keeps running. Only the lease keeps singletons and entities unique.
+/// </summary>
 public sealed class SplitClusterTests
 {
-    // The first side has a tenth of it to end its actors before the other side can start them.
+    // The side that loses the lease has a tenth of the time to live to stop its actors before the other side can start them.
     private static readonly QuorumLeaseOptions s_lease = new() { TimeToLive = TimeSpan.FromSeconds(10) };
 
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task A_cluster_singleton_runs_once_although_both_sides_continue()
+    public async Task A_cluster_singleton_stays_unique_during_a_split_brain()
     {
         await using var quorum = await OwnCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
@@ -28,7 +30,7 @@ public sealed class SplitClusterTests
 
         await SplitAsync(nodes);
 
-        // The other side asks for the lease again and again. It gets it when the first side can no longer renew it.
+        // The second node keeps requesting the lease, and acquires it once the first node can no longer renew it.
         runs.Running.ShouldBe([Clerk.AddressOf(nodes[0].System)]);
         await follower.StopAsync();
         (await AskAsync(nodes[1], "who?")).ShouldBe(Clerk.AddressOf(nodes[1].System));
@@ -41,7 +43,7 @@ public sealed class SplitClusterTests
 
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task A_sharded_entity_runs_once_although_both_sides_continue_and_all_shards_share_one_keep_alive()
+    public async Task A_sharded_entity_stays_unique_during_a_split_brain_and_all_shards_share_one_keep_alive()
     {
         await using var quorum = await OwnCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
@@ -55,7 +57,7 @@ public sealed class SplitClusterTests
         var before = await Task.WhenAll(runs.Keys.Select(id => AskAsync(nodes[0], id)));
         before.Distinct().Count().ShouldBe(2);
 
-        // One for each actor system, although there are at least five shards in it.
+        // Each actor system uses one quorum lease, however many shards it hosts.
         (await node.Leases.ListAsync()).Count.ShouldBe(2);
 
         await SplitAsync(nodes);
@@ -69,7 +71,8 @@ public sealed class SplitClusterTests
         await nodes[0].DisposeAsync();
 
         static int RegionsOf(ShopNode node) =>
-            ActorRegistry.For(node.System).Get<Clerk>().Ask<CurrentRegions>(GetCurrentRegions.Instance, Eventually.Deadline).Result.Regions.Count;
+            ActorRegistry.For(node.System).Get<Clerk>()
+                .Ask<CurrentRegions>(GetCurrentRegions.Instance, Eventually.Deadline).Result.Regions.Count;
 
         static Task<string> AskAsync(ShopNode node, string id) => ActorRegistry.For(node.System).Get<Clerk>().AskAgainAsync(id);
     }

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>An actor that must run only once. It answers each message with the address of its system.</summary>
+/// <summary>An actor that must have only one instance at a time. It replies to every message with its system's address.</summary>
 internal sealed class Clerk : ReceiveActor
 {
     private readonly Runs _runs;

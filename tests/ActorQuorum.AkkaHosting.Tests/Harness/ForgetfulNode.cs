@@ -3,7 +3,7 @@ using ActorQuorum.KeyValues.Watches;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>A node that loses some requests before they are applied, and some answers afterwards.</summary>
+/// <summary>A node that randomly drops a request before applying it, or drops the response afterwards.</summary>
 internal sealed class ForgetfulNode(QuorumNode node, int seed) : IQuorumNode, IWatchedNode
 {
     private readonly Random _random = new(seed);
@@ -23,7 +23,8 @@ internal sealed class ForgetfulNode(QuorumNode node, int seed) : IQuorumNode, IW
         return fate == 1 ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer was lost") : result;
     }
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
+    public Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         node.QueryAsync(query, consistency, cancellationToken);
 
     private int Draw(int count)

@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Watches;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>A node on which something happens after the first look at the remaining time of a lease.</summary>
+/// <summary>A node that runs a callback right after the first query for a lease's remaining time.</summary>
 internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : IQuorumNode, IWatchedNode
 {
     private int _looks;
@@ -18,10 +18,12 @@ internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : I
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         node.ProposeAsync(command, cancellationToken);
 
-    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
+    public async Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         var answer = await node.QueryAsync(query, consistency, cancellationToken);
-        if (Command.TryOpen(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive && Interlocked.Increment(ref _looks) == 1) await interrupt();
+        if (Command.TryOpen(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive && Interlocked.Increment(ref _looks) == 1)
+            await interrupt();
         return answer;
     }
 }

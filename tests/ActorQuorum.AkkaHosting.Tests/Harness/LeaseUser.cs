@@ -4,7 +4,7 @@ using Akka.Coordination;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>An actor system that uses leases. All have the same address, like a process that has restarted on the same port.</summary>
+/// <summary>An actor system that uses leases. All instances share one owner address, like a process restarted on the same port.</summary>
 internal sealed class LeaseUser : IAsyncDisposable
 {
     private const string Owner = "shop@127.0.0.1:8110";

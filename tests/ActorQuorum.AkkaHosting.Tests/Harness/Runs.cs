@@ -1,12 +1,11 @@
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>Counts the instances of an actor that must run only once.</summary>
+/// <summary>Tracks the running instances of an actor that should have only one instance at a time.</summary>
 internal sealed class Runs
 {
     private readonly Lock _gate = new();
     private readonly List<string> _running = [];
 
-    /// <summary>The largest number of instances that ran at the same time.</summary>
     public int Most { get; private set; }
 
     /// <summary>The addresses of the systems with a running instance.</summary>

@@ -13,7 +13,8 @@ namespace ActorQuorum.AkkaHosting.Tests.Harness;
 /// <summary>A node of an Akka.Cluster on loopback, in its own host.</summary>
 internal sealed class ShopNode : IAsyncDisposable
 {
-    // Akka.Cluster's intervals, shorter by a factor of ten. But a busy machine can delay heartbeats. The adapter trttl can break connections.
+    // Most intervals are a tenth of Akka.Cluster's defaults. The heartbeat pause stays long, because a busy machine delays heartbeats.
+    // The throttle adapter (trttl) lets tests cut connections.
     private const string Settings = """
         akka {
           loglevel = OFF
@@ -50,7 +51,7 @@ internal sealed class ShopNode : IAsyncDisposable
         var nodes = await Task.WhenAll(quorum.Select(node => StartAsync(node, configure, cluster)));
         foreach (var node in nodes)
         {
-            // The first one is the oldest, and runs the singletons.
+            // Join one at a time, so that the first node is the oldest and runs the singletons.
             await node.Cluster.JoinAsync(nodes[0].Cluster.SelfAddress).InTime();
         }
 
@@ -58,7 +59,8 @@ internal sealed class ShopNode : IAsyncDisposable
         return nodes;
     }
 
-    public Address[] Members => [.. Cluster.State.Members.Where(member => member.Status == MemberStatus.Up).Select(member => member.Address)];
+    public Address[] Members =>
+        [.. Cluster.State.Members.Where(member => member.Status == MemberStatus.Up).Select(member => member.Address)];
 
     /// <summary>Drops all packets between two groups of nodes.</summary>
     public static Task PartitionAsync(IReadOnlyList<ShopNode> some, IReadOnlyList<ShopNode> others) => Task.WhenAll(
@@ -66,13 +68,14 @@ internal sealed class ShopNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // Leaving a cluster takes seconds, and the tests do not need it.
+        // Abort, because leaving the cluster gracefully takes seconds.
         if (!HasEnded) ((ExtendedActorSystem)System).Abort();
         await System.WhenTerminated.InTime();
         _host.Dispose();
     }
 
-    private static async Task<ShopNode> StartAsync(QuorumNode quorum, Action<AkkaConfigurationBuilder> configure, Action<ClusterOptions>? cluster)
+    private static async Task<ShopNode> StartAsync(
+        QuorumNode quorum, Action<AkkaConfigurationBuilder> configure, Action<ClusterOptions>? cluster)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         var options = new ClusterOptions();
@@ -87,6 +90,7 @@ internal sealed class ShopNode : IAsyncDisposable
         return new(host);
     }
 
-    private Task<bool> DropAsync(ShopNode other) => ((IRemoteActorRefProvider)((ExtendedActorSystem)System).Provider).Transport.ManagementCommand(
-        new SetThrottle(other.Cluster.SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance));
+    private Task<bool> DropAsync(ShopNode other) =>
+        ((IRemoteActorRefProvider)((ExtendedActorSystem)System).Provider).Transport.ManagementCommand(
+            new SetThrottle(other.Cluster.SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance));
 }

@@ -10,14 +10,16 @@ public sealed class QuorumHostingTests
 {
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task An_actor_system_uses_the_node_of_its_host_and_learns_the_leader()
+    public async Task An_actor_system_uses_the_node_in_its_host_and_receives_role_changes()
     {
         await using var quorum = new OwnCluster(1);
         var heard = new TaskCompletionSource<RoleChanged>(TaskCreationOptions.RunContinuationsAsynchronously);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddActorQuorum(quorum.Options("n1"));
-        builder.Services.AddAkka("shop", akka => akka.AddHocon("akka.loglevel = OFF", HoconAddMode.Prepend).WithQuorum().WithActors((system, _) =>
-            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(heard))), typeof(RoleChanged))));
+        builder.Services.AddAkka("shop", akka => akka.AddHocon("akka.loglevel = OFF", HoconAddMode.Prepend)
+            .WithQuorum()
+            .WithActors((system, _) =>
+                system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(heard))), typeof(RoleChanged))));
         using var host = builder.Build();
 
         await host.StartAsync().InTime();
@@ -29,7 +31,7 @@ public sealed class QuorumHostingTests
 
     [Fact]
     [Trait("Issue", "16.5")]
-    public async Task Health_checks_show_whether_a_node_is_ready_and_whether_it_leads()
+    public async Task Health_checks_report_readiness_and_leadership()
     {
         await using var quorum = await OwnCluster.StartAsync(3);
         IHost[] hosts = [.. await Task.WhenAll(quorum.Nodes.Select(StartAsync))];
@@ -58,14 +60,14 @@ public sealed class QuorumHostingTests
             return host;
         }
 
-        // A check takes a second at most, and a busy machine can need more.
+        // Poll, because a health check times out after one second, which a busy machine can exceed.
         static Task ShouldBecomeAsync(IHost host, HealthStatus ready, HealthStatus leads) => Eventually.ShouldBeAsync(
             async () =>
             {
                 var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
                 return (report.Entries["quorum"].Status, report.Entries["quorum-leader"].Status) == (ready, leads);
             },
-            $"the node is {ready}, and as the leader {leads}");
+            $"the readiness check is {ready} and the leader check is {leads}");
     }
 
     private sealed class Listener : ReceiveActor

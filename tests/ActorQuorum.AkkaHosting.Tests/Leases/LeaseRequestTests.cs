@@ -7,9 +7,11 @@ namespace ActorQuorum.AkkaHosting.Tests.Leases;
 [Trait("Issue", "16.5")]
 public sealed class LeaseRequestTests
 {
-    /// <summary>Other leases were reported before they were written, and a second system could still take them (Akka.Management #3402).</summary>
+    /// <summary>
+    /// Other implementations reported a lease as acquired before it was stored, so a second system could take it (Akka.Management #3402).
+    /// </summary>
     [Fact]
-    public async Task A_lease_is_reported_only_after_it_was_written_even_if_requests_and_answers_are_lost()
+    public async Task A_lease_is_granted_only_after_it_is_stored_even_if_requests_and_responses_are_lost()
     {
         await using var quorum = await OwnCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
@@ -22,7 +24,7 @@ public sealed class LeaseRequestTests
             await using var locks = new QuorumLocks(new(new ForgetfulNode(node, seed)), new() { TimeToLive = TimeSpan.FromSeconds(5) });
             for (var i = 0; i < 5; i++)
             {
-                // A holder that releases soon is no reason for a refusal, but one that renews its lease is.
+                // The request is denied if another holder keeps the lock long enough to renew its lease.
                 if (await new LeaseRequest(locks, "sbr", TimeSpan.FromSeconds(5)).RunAsync(default) is not { } held) continue;
                 runs.Begin($"{seed}");
                 await Task.Yield();
@@ -32,7 +34,10 @@ public sealed class LeaseRequestTests
         }
     }
 
-    /// <summary>A new leader restarts the time of all leases. The split-brain resolver would shut down its side after a refusal.</summary>
+    /// <summary>
+    /// A new leader resets all lease timers, which looks like a renewal. If the request were denied for that reason, the split-brain
+    /// resolver would shut down the surviving side.
+    /// </summary>
     [Fact]
     public async Task A_dead_holder_does_not_seem_alive_after_an_election()
     {
@@ -43,7 +48,8 @@ public sealed class LeaseRequestTests
         await lost.AcquireAsync("sbr").InTime();
         var lease = (await leader.Leases.ListAsync().InTime()).Single();
         await dead.StopAsync().InTime();
-        await Eventually.ShouldBeAsync(async () => (await leader.Leases.GetAsync(lease))!.Remaining < TimeSpan.FromSeconds(4), "the holder is silent");
+        await Eventually.ShouldBeAsync(
+            async () => (await leader.Leases.GetAsync(lease))!.Remaining < TimeSpan.FromSeconds(4), "the holder has stopped renewing");
 
         await using var locks = new QuorumLocks(new(new InterruptedNode(leader, () => leader.HandOverAsync(Eventually.Deadline))));
         await using var held = await new LeaseRequest(locks, "sbr", Eventually.Deadline).RunAsync(default).InTime();

@@ -63,12 +63,13 @@ public sealed class LeaseTests
         var node = await quorum.LeaderAsync();
         await using var user = new LeaseUser(node);
 
-        (await Task.WhenAll(Enumerable.Range(0, 100).Select(i => user[$"shop-shard-carts-{i}"].Acquire())).InTime()).ShouldAllBe(isAcquired => isAcquired);
+        (await Task.WhenAll(Enumerable.Range(0, 100).Select(i => user[$"shop-shard-carts-{i}"].Acquire())).InTime())
+            .ShouldAllBe(isAcquired => isAcquired);
 
         (await node.Leases.ListAsync()).Count.ShouldBe(1);
     }
 
-    /// <summary>A shard does this, and the thread can be the only one of its dispatcher.</summary>
+    /// <summary>A shard blocks while it releases its lease, and its dispatcher may have only one thread.</summary>
     [Fact]
     public async Task A_caller_can_block_its_only_thread_until_a_lease_is_released()
     {

@@ -27,17 +27,18 @@ public sealed class LostLeaseTests
             await quorum.CutAsync(node, follower);
         }
 
-        // The holder no longer renews its lease. Such a lease is not a refusal: the split-brain resolver would shut down its own side.
+        // The request must wait for the abandoned lease to expire. A denial would make the split-brain resolver shut down its own side.
         (await other["sbr"].Acquire().InTime()).ShouldBeTrue();
         clock.Elapsed.ShouldBeGreaterThan(s_timeToLive / 2);
         holder["sbr"].CheckLease().ShouldBeFalse();
-        (await told.Task.InTime()).ShouldBeFalse("The holder learned of it too late.");
-        (await Should.ThrowAsync<LeaseException>(() => holder["sbr"].Acquire().InTime())).Message.ShouldContain("did not answer within 6 s");
+        (await told.Task.InTime()).ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
+        (await Should.ThrowAsync<LeaseException>(() => holder["sbr"].Acquire().InTime()))
+            .Message.ShouldContain("did not answer within 6 s");
     }
 
-    /// <summary>The resolver treats every failure as a refusal (Akka.Management #3397).</summary>
+    /// <summary>The split-brain resolver treats any failure as a denied lease (Akka.Management #3397).</summary>
     [Fact]
-    public async Task A_request_outlives_an_election()
+    public async Task A_lease_request_survives_a_leader_election()
     {
         await using var quorum = await OwnCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
@@ -49,7 +50,7 @@ public sealed class LostLeaseTests
     }
 
     [Fact]
-    public async Task A_release_ends_a_request_that_waits_for_a_dead_holder()
+    public async Task Release_cancels_a_request_that_is_waiting_for_a_dead_holder()
     {
         await using var quorum = await OwnCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();

@@ -8,9 +8,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Benchmarks.Harness;
 
 /// <summary>
-/// Sends puts at a fixed rate without waiting for answers. The latency of a put counts from its scheduled time, so a pause affects all puts
-/// that
-/// it delays.
+/// Sends puts at a fixed rate without waiting for responses. Latency is measured from each put's scheduled time, to avoid
+/// coordinated omission.
 /// </summary>
 internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : IDisposable
 {
@@ -60,13 +59,10 @@ internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : I
     }
 }
 
-/// <param name="Due">The scheduled time, counted from the start.</param>
-/// <param name="Milliseconds">The time from then to the answer or the error.</param>
+/// <param name="Due">The scheduled time, relative to the start of the run.</param>
+/// <param name="Milliseconds">The time from the scheduled time to the response or error.</param>
 internal readonly record struct TimedPut(TimeSpan Due, double Milliseconds);
 
-/// <param name="Puts">All puts.</param>
-/// <param name="Errors">The number of failed puts.</param>
-/// <param name="FirstError">The reason of the first failure.</param>
 internal sealed record OpenLoopResult(TimedPut[] Puts, int Errors, string? FirstError)
 {
     public double P50 => Percentile(0.5);
@@ -75,7 +71,7 @@ internal sealed record OpenLoopResult(TimedPut[] Puts, int Errors, string? First
 
     public double Max => Percentile(1);
 
-    /// <summary>The puts that were scheduled before a time.</summary>
+    /// <summary>Returns only the puts scheduled before <paramref name="moment"/>.</summary>
     public OpenLoopResult Until(TimeSpan moment) => this with { Puts = [.. Puts.Where(put => put.Due < moment)] };
 
     private double Percentile(double share) => Report.Percentile(Puts.Select(put => put.Milliseconds), share);

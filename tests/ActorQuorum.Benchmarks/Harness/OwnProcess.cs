@@ -6,9 +6,6 @@ internal sealed class OwnProcess : IDisposable
 {
     private readonly Process _process;
 
-    /// <param name="program">The program to run.</param>
-    /// <param name="arguments">The arguments of the program.</param>
-    /// <param name="hear">Called with each printed line.</param>
     public OwnProcess(string program, IEnumerable<string> arguments, Action<string>? hear = null)
     {
         _process = Process.Start(new ProcessStartInfo(program, arguments)

@@ -5,12 +5,14 @@ namespace ActorQuorum.Benchmarks.Harness;
 
 internal static class Report
 {
-    public static void Line(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
+    /// <summary>Prints the parts as a single line, using the invariant culture.</summary>
+    public static void Line(params FormattableString[] parts) =>
+        Console.WriteLine(string.Concat(parts.Select(part => part.ToString(CultureInfo.InvariantCulture))));
 
     public static void Machine() =>
         Line($"{RuntimeInformation.OSDescription}, {Environment.ProcessorCount} cores, {RuntimeInformation.FrameworkDescription}");
 
-    /// <summary>The smallest value that is at least as large as this share of all values.</summary>
+    /// <summary>Returns the nearest-rank percentile for a fraction between 0 and 1.</summary>
     public static double Percentile(IEnumerable<double> values, double share)
     {
         double[] sorted = [.. values.Order()];

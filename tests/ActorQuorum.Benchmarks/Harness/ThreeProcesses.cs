@@ -56,7 +56,7 @@ internal abstract class ThreeProcesses : IDisposable
             }
         }
 
-        throw new TimeoutException($"{Name}: nobody leads");
+        throw new TimeoutException($"{Name}: no leader was elected");
     }
 
     public static Task PutAsync(Endpoint endpoint, string key, TimeSpan timeout)
@@ -114,14 +114,16 @@ internal sealed class QuorumProcesses : ThreeProcesses
 
     public static (string Peer, string Client) Fourth { get; } = ($"127.0.0.1:{BasePort + 4714}", $"127.0.0.1:{BasePort + 4}");
 
-    /// <summary>Starts the fourth node, which was added to the cluster before.</summary>
+    /// <summary>Starts the fourth node, which must already have been added to the cluster.</summary>
     public OwnProcess Join(Action<string> hear)
     {
         var data = Path.Combine(Files.Path, "n4").Replace("\\", "\\\\", StringComparison.Ordinal);
         var config = _files.ConfigOf("n4");
         File.WriteAllText(
             config,
-            $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\nactorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n{_settings}");
+            $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\n"
+            + $"actorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n"
+            + _settings);
         return new("dotnet", [Command, "run", "-c", config, "--join", Endpoints[0]], hear);
     }
 
@@ -145,7 +147,8 @@ internal sealed class EtcdProcesses : ThreeProcesses
         var (client, peer) = ($"http://{Endpoints[index]}", PeerOf(index));
         return new("etcd",
         [
-            $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}", $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
+            $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
+            $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
             $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={PeerOf(i)}"))}",
         ]);

@@ -72,11 +72,11 @@ internal sealed class VotingProcess : IDisposable
         _process.Type("q");
     }
 
-    /// <summary>The time at which it logged a text.</summary>
+    /// <summary>Waits until the process logs a text, and returns the timestamp of that line.</summary>
     public async Task<TimeSpan> WhenAsync(string text) => (await FindAsync(
         $"prints \"{text}\"", () => Lines().Where(line => line.Text.Contains(text, StringComparison.Ordinal)).Take(1).ToArray())).At;
 
-    /// <summary>The first new master after a time, and when it was logged.</summary>
+    /// <summary>Waits for the first new master after <paramref name="since"/>, and returns it with the time it was logged.</summary>
     public Task<(string Name, TimeSpan At)> WhenMasterAsync(TimeSpan since, string before) =>
         FindAsync("has a master", () => Masters().Where(set => set.At > since && set.Name != before).Take(1).ToArray());
 
@@ -110,7 +110,9 @@ internal sealed class VotingProcess : IDisposable
 
     private void Keep(string line)
     {
-        if (line.Length < TimeFormat.Length || !TimeOnly.TryParseExact(line.AsSpan(0, TimeFormat.Length), TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var at)) return;
+        if (line.Length < TimeFormat.Length) return;
+        var timestamp = line.AsSpan(0, TimeFormat.Length);
+        if (!TimeOnly.TryParseExact(timestamp, TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var at)) return;
         lock (_lines) _lines.Add((at.ToTimeSpan(), line));
     }
 }

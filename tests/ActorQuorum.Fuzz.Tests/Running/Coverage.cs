@@ -4,14 +4,14 @@ using SharpFuzz.Common;
 namespace ActorQuorum.Fuzz.Tests.Running;
 
 /// <summary>
-/// Shows whether an input reached new code. SharpFuzz has added code to the assemblies that counts each branch in a table.
+/// Detects whether an input reached new code. SharpFuzz instruments the assemblies to count each branch in a shared table.
 /// </summary>
 internal sealed unsafe class Coverage
 {
     private const int TableBytes = 1 << 16;
     private readonly ulong* _table = (ulong*)NativeMemory.AllocZeroed(TableBytes);
 
-    /// <summary>The bits of all counts so far. A branch also counts as new if it runs much more often than before.</summary>
+    /// <summary>The bitwise OR of all counts so far. A branch also counts as new if it runs much more often than before.</summary>
     private readonly ulong[] _seen = new ulong[TableBytes / sizeof(ulong)];
 
     /// <summary>Prepares the table. Must be called before any decoder runs.</summary>

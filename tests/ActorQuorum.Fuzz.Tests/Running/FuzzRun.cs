@@ -2,8 +2,6 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Fuzz.Tests.Running;
 
-/// <param name="Input">The bytes.</param>
-/// <param name="Problem">The exception or the exceeded limit.</param>
 internal sealed record Finding(byte[] Input, string Problem)
 {
     public override string ToString() => $"{Problem}\ninput: {Convert.ToBase64String(Input)}";
@@ -11,7 +9,7 @@ internal sealed record Finding(byte[] Input, string Problem)
 
 internal sealed record Attempt(byte[] Input, long Began);
 
-/// <summary>Gives many changed inputs to a decoder, which must accept them or throw one of its documented exceptions.</summary>
+/// <summary>Feeds mutated inputs to a decoder, which must accept them or throw one of its documented exceptions.</summary>
 internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = null)
 {
     private const int MaxInputsKept = 20_000;
@@ -19,18 +17,16 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
     private readonly List<byte[]> _inputs = [.. target.Samples];
     private volatile Attempt? _current;
 
-    /// <summary>The first input for each kind of problem.</summary>
+    /// <summary>The shortest input for each kind of problem.</summary>
     public IReadOnlyCollection<Finding> Findings => _findings.Values;
 
     public long Accepted { get; private set; }
 
-    /// <summary>The number of inputs from which others are derived.</summary>
     public int Kept => _inputs.Count;
 
     /// <summary>The current input. Any thread can read it.</summary>
     public Attempt? Current => _current;
 
-    /// <summary>Decodes changed inputs.</summary>
     public void Execute(long count)
     {
         foreach (var sample in target.Samples) Try(sample);
@@ -49,7 +45,7 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
         _current = new(input, Stopwatch.GetTimestamp());
         var limit = target.FixedBytes + (target.BytesPerByte * input.Length);
 
-        // The first call can allocate memory that is kept.
+        // Measure a second time, because the first call may include one-time allocations.
         if (Decode(input) > limit && Decode(input) is var taken && taken > limit)
             Report(input, "memory", $"{taken} bytes of memory were allocated for {input.Length} bytes");
     }
@@ -74,8 +70,10 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
 
     private void Report(byte[] input, string kind, string problem)
     {
-        if (!_findings.TryGetValue(kind, out var known) || known.Input.Length > input.Length) _findings[kind] = new(input, $"{target.Name}: {problem}");
+        if (!_findings.TryGetValue(kind, out var known) || known.Input.Length > input.Length)
+            _findings[kind] = new(input, $"{target.Name}: {problem}");
     }
 
-    private static string PlaceOf(Exception e) => e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains("ActorQuorum", StringComparison.Ordinal)) ?? "";
+    private static string PlaceOf(Exception e) =>
+        e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains("ActorQuorum", StringComparison.Ordinal)) ?? "";
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Fuzz.Tests.Running;
 
-/// <summary>A decoder of bytes from outside.</summary>
+/// <summary>A decoder of untrusted input.</summary>
 /// <param name="Name">The name, for reports.</param>
 /// <param name="Samples">Valid inputs.</param>
 /// <param name="Decode">Decodes an input, and uses the result.</param>
@@ -15,10 +15,10 @@ internal sealed record FuzzTarget(string Name, IReadOnlyList<byte[]> Samples, Ac
     /// <summary>The memory in bytes that a decoder may always allocate.</summary>
     public long FixedBytes { get; init; } = 64 << 10;
 
-    /// <summary>Words of a text format, which are sometimes inserted.</summary>
+    /// <summary>Tokens of a text format that the mutator occasionally inserts.</summary>
     public IReadOnlyList<byte[]> Words { get; init; } = [];
 
-    /// <summary>Repairs the checksums of half of the inputs. Otherwise almost all inputs would be refused because of them.</summary>
+    /// <summary>Fixes the checksums of half of the inputs. Otherwise almost every input would fail checksum validation.</summary>
     public Action<byte[]>? Repair { get; init; }
 
     public override string ToString() => Name;

@@ -2,14 +2,16 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Fuzz.Tests.Running;
 
-/// <summary>Changes valid inputs at random.</summary>
 internal sealed class Mutator(FuzzTarget target, Random random)
 {
     private const int MaxInputBytes = 8 << 10;
     private const int MaxPieceBytes = 32;
     private const int MaxCopies = 300;
     private static readonly long[] s_extremes =
-        [0, 1, -1, 127, 128, 255, 256, short.MaxValue, ushort.MaxValue, int.MaxValue, int.MinValue, uint.MaxValue, long.MaxValue, long.MinValue, 1L << 62];
+    [
+        0, 1, -1, 127, 128, 255, 256, short.MaxValue, ushort.MaxValue, int.MaxValue, int.MinValue, uint.MaxValue,
+        long.MaxValue, long.MinValue, 1L << 62,
+    ];
 
     public byte[] Next(IReadOnlyList<byte[]> inputs)
     {
@@ -42,7 +44,9 @@ internal sealed class Mutator(FuzzTarget target, Random random)
                 var other = inputs[random.Next(inputs.Count)];
                 return [.. bytes[..at], .. other[random.Next(other.Length + 1)..]];
             case 8 when target.Words.Count > 0: return [.. bytes[..at], .. target.Words[random.Next(target.Words.Count)], .. bytes[at..]];
-            case 9 when random.Next(10) == 0: return [.. bytes[..at], .. Enumerable.Repeat(bytes[at..end], random.Next(MaxCopies)).SelectMany(piece => piece), .. bytes[end..]];
+            case 9 when random.Next(10) == 0:
+                var copies = Enumerable.Repeat(bytes[at..end], random.Next(MaxCopies)).SelectMany(piece => piece);
+                return [.. bytes[..at], .. copies, .. bytes[end..]];
             default: return Overwrite(bytes, at, bytes[at..end].Reverse().ToArray());
         }
     }
@@ -54,7 +58,7 @@ internal sealed class Mutator(FuzzTarget target, Random random)
         return changed;
     }
 
-    /// <summary>Returns a number that often shows a missing check, as a fixed or a variable number of bytes.</summary>
+    /// <summary>Returns a boundary value that often exposes a missing check, as a fixed-width integer or a varint.</summary>
     private byte[] Extreme()
     {
         var number = s_extremes[random.Next(s_extremes.Length)];

@@ -2,13 +2,13 @@ using ActorQuorum.Fuzz.Tests.Running;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 
-/// <summary>All decoders of bytes from outside.</summary>
+/// <summary>All decoders of untrusted input.</summary>
 internal static class AllTargets
 {
     public static IReadOnlyList<FuzzTarget> List { get; } =
     [
-        PeerTargets.Messages, PeerTargets.Frames, PeerTargets.Members, PeerTargets.Announcements, StoreTargets.Commands, WatchTarget.Requests,
-        ClientTargets.Documents, ClientTargets.Connections, ClientTargets.Headers, FileTargets.Log, FileTargets.Snapshots, StoreTargets.State,
-        FileTargets.Configuration,
+        PeerTargets.Messages, PeerTargets.Frames, PeerTargets.Members, PeerTargets.Announcements, StoreTargets.Commands,
+        WatchTarget.Requests, ClientTargets.Documents, ClientTargets.Connections, ClientTargets.Headers, FileTargets.Log,
+        FileTargets.Snapshots, StoreTargets.State, FileTargets.Configuration,
     ];
 }

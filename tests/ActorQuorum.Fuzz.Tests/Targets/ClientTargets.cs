@@ -20,7 +20,8 @@ internal static class ClientTargets
     private static readonly MessageDescriptor[] s_requests =
     [
         RangeRequest.Descriptor, PutRequest.Descriptor, DeleteRangeRequest.Descriptor, TxnRequest.Descriptor, CompactionRequest.Descriptor,
-        WatchRequest.Descriptor, LeaseGrantRequest.Descriptor, MemberAddRequest.Descriptor, AlarmRequest.Descriptor, AuthUserAddRequest.Descriptor,
+        WatchRequest.Descriptor, LeaseGrantRequest.Descriptor, MemberAddRequest.Descriptor, AlarmRequest.Descriptor,
+        AuthUserAddRequest.Descriptor,
     ];
 
     private static readonly JsonFormatter s_formatter = new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
@@ -37,12 +38,15 @@ internal static class ClientTargets
     })
     {
         Refusals = [typeof(RpcException)],
-        Words = WordsOf("{", "}", "[", "]", "\"", ":", ",", "null", "true", "1e999", "-0", "\\u0000", "\\ud800", "\"key\":", "\"NaN\"", "\"@type\":"),
+        Words = WordsOf(
+            "{", "}", "[", "]", "\"", ":", ",", "null", "true", "1e999", "-0", "\\u0000", "\\ud800", "\"key\":", "\"NaN\"", "\"@type\":"),
     };
 
     /// <summary>The first bytes of a connection decide which protocol it speaks.</summary>
     public static FuzzTarget Connections { get; } = new(
-        "first bytes", [[22, 3, 1, 2, 0], "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray(), "GET / HTTP/1.1\r\n"u8.ToArray(), "PRI *"u8.ToArray()], static bytes =>
+        "first bytes",
+        [[22, 3, 1, 2, 0], "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray(), "GET / HTTP/1.1\r\n"u8.ToArray(), "PRI *"u8.ToArray()],
+        static bytes =>
     {
         var protocol = ProtocolDetector.DetectAsync(Receive(bytes), default).AsTask().GetAwaiter().GetResult();
         ClientProtocol? expected = bytes.Length == 0 ? null
@@ -52,9 +56,11 @@ internal static class ClientTargets
         if (protocol != expected) throw new InvalidOperationException($"{protocol} is wrong");
     });
 
-    /// <summary>The token of a user, and the timeout of a call. Both are headers.</summary>
+    /// <summary>Parses the input both as an auth token header and as a timeout header.</summary>
     public static FuzzTarget Headers { get; } = new(
-        "call headers", [Encoding.ASCII.GetBytes(s_tokens.Issue(s_users, s_users.Users["root"])), "10S"u8.ToArray(), "99999999H"u8.ToArray()], static bytes =>
+        "call headers",
+        [Encoding.ASCII.GetBytes(s_tokens.Issue(s_users, s_users.Users["root"])), "10S"u8.ToArray(), "99999999H"u8.ToArray()],
+        static bytes =>
     {
         var text = Encoding.Latin1.GetString(bytes);
         s_tokens.Find(s_users, text);
@@ -70,7 +76,7 @@ internal static class ClientTargets
                 yield return [(byte)type, .. Encoding.UTF8.GetBytes(s_formatter.Format(message))];
     }
 
-    /// <summary>Returns the bytes as they arrive, in small pieces.</summary>
+    /// <summary>Returns a reader that provides the bytes in small segments, as the network would.</summary>
     private static PipeReader Receive(ReadOnlySpan<byte> bytes)
     {
         var pipe = new Pipe(new(minimumSegmentSize: 16, useSynchronizationContext: false));

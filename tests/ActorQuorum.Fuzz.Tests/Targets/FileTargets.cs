@@ -25,7 +25,8 @@ internal static class FileTargets
     {
         var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [s_segment] = bytes });
         WriteAheadLog.Open(
-            disk, Directory, new() { ClusterId = s_header.ClusterId, Member = s_header.Member, Incarnation = s_header.Incarnation }, out _).Dispose();
+            disk, Directory, new() { ClusterId = s_header.ClusterId, Member = s_header.Member, Incarnation = s_header.Incarnation }, out _)
+            .Dispose();
     })
     { Refusals = [typeof(StorageDamagedException), typeof(NewerFormatException), typeof(DataDirectoryException)], Repair = RepairLog };
 
@@ -38,14 +39,16 @@ internal static class FileTargets
     })
     { Refusals = [typeof(SnapshotDamagedException), typeof(NewerFormatException)], Repair = RepairSnapshot };
 
-    public static FuzzTarget Configuration { get; } = new("HOCON", [.. ConfigurationSamples()], static bytes => HoconReader.ReadText(Encoding.UTF8.GetString(bytes), "input.conf"))
+    public static FuzzTarget Configuration { get; } = new(
+        "HOCON", [.. ConfigurationSamples()], static bytes => HoconReader.ReadText(Encoding.UTF8.GetString(bytes), "input.conf"))
     {
         Refusals = [typeof(ConfigurationException)],
 
-        // Values can refer to others, so a short text can have a long result. HoconLimits limits it.
+        // Substitutions let a short text expand to a large result, up to the bounds in HoconLimits.
         FixedBytes = 512L << 20,
         Words = ClientTargets.WordsOf(
-            "{", "}", "[", "]", "${", "${?", "}", "+=", "=", ":", "\"\"\"", "\"", "include ", "include required(file(\"b\"))", "#", "//", "\n", ".", ",", "a = ${a}", "\\u0000"),
+            "{", "}", "[", "]", "${", "${?", "}", "+=", "=", ":", "\"\"\"", "\"", "include ", "include required(file(\"b\"))",
+            "#", "//", "\n", ".", ",", "a = ${a}", "\\u0000"),
     };
 
     private static byte[] SampleLog()
@@ -89,7 +92,8 @@ internal static class FileTargets
             var record = bytes.AsSpan(at);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(record);
             if (length is < Record.HeadBytes || length > record.Length - Record.PrefixBytes) return;
-            BinaryPrimitives.WriteUInt32LittleEndian(record[sizeof(uint)..], Crc32C.Append(header, record.Slice(Record.PrefixBytes, (int)length)));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                record[sizeof(uint)..], Crc32C.Append(header, record.Slice(Record.PrefixBytes, (int)length)));
             at += Record.PrefixBytes + (int)length;
         }
     }

@@ -20,15 +20,18 @@ internal static class PeerTargets
     [
         ("AE", Wire.AppendEntries.Descriptor), ("AR", Wire.AppendEntriesReply.Descriptor), ("HB", Wire.Heartbeat.Descriptor),
         ("HR", Wire.HeartbeatReply.Descriptor), ("RV", Wire.RequestVote.Descriptor), ("VR", Wire.RequestVoteReply.Descriptor),
-        ("TN", Wire.TimeoutNow.Descriptor), ("IN", Wire.Introduction.Descriptor), ("FW", Wire.Forward.Descriptor), ("FR", Wire.ForwardReply.Descriptor),
+        ("TN", Wire.TimeoutNow.Descriptor), ("IN", Wire.Introduction.Descriptor), ("FW", Wire.Forward.Descriptor),
+        ("FR", Wire.ForwardReply.Descriptor),
         ("RB", Wire.RequestBatch.Descriptor), ("PW", Wire.ProcessorsRequest.Descriptor), ("PT", Wire.ProcessorsReply.Descriptor),
         ("SO", Wire.SnapshotOffer.Descriptor), ("SC", Wire.SnapshotChunk.Descriptor), ("SP", Wire.SnapshotProgress.Descriptor),
         ("BA", Wire.Ballot.Descriptor), ("HI", Wire.Greeting.Descriptor), ("ST", Wire.SummaryReply.Descriptor),
     ];
 
-    private static readonly MessageHeader s_header = new(0xC1, new(0xA1), new(0xB2), 0xC3, 0xD4) { Contact = new("n1", "10.0.0.1", 7101, 5) };
+    private static readonly MessageHeader s_header =
+        new(0xC1, new(0xA1), new(0xB2), 0xC3, 0xD4) { Contact = new("n1", "10.0.0.1", 7101, 5) };
 
-    private static readonly PeerOptions s_self = new() { ClusterId = 0xC1, Self = new(0xB2), Incarnation = 1, Contact = new("n2", "10.0.0.2", 7102, 0) };
+    private static readonly PeerOptions s_self =
+        new() { ClusterId = 0xC1, Self = new(0xB2), Incarnation = 1, Contact = new("n2", "10.0.0.2", 7102, 0) };
 
     /// <summary>The first byte is the kind of the message, which Akka sends separately.</summary>
     public static FuzzTarget Messages { get; } = new("peer messages", [.. MessageSamples()], static bytes =>
@@ -39,12 +42,13 @@ internal static class PeerTargets
         PeerGate.Validate(s_self, header, isKnown: false);
         var message = MessageEncoding.Decode(kind, header, body);
 
-        // An accepted message can be encoded again.
+        // Every accepted message must be encodable again.
         MessageEncoding.Encode([], message);
     })
     { Refusals = [typeof(MalformedMessageException)] };
 
-    public static FuzzTarget Frames { get; } = new("peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [1, 0, 0, 0, 9]], static bytes =>
+    public static FuzzTarget Frames { get; } = new(
+        "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [1, 0, 0, 0, 9]], static bytes =>
     {
         using var buffer = new FrameBuffer(new MemoryStream(bytes));
         while (buffer.FillAsync().AsTask().GetAwaiter().GetResult())
@@ -59,7 +63,7 @@ internal static class PeerTargets
         "announcements", [AnnouncementCodec.Encode(0xC1, new(new(5), "n1", "10.0.0.1", 7101, 5))],
         static bytes => AnnouncementCodec.Decode(bytes, IPAddress.Loopback, 0xC1, new(0xB2), out _));
 
-    /// <summary>Members in entries, in requests for changes, and in snapshots.</summary>
+    /// <summary>Membership data in log entries, change requests and snapshots.</summary>
     public static FuzzTarget Members { get; } = new("members", [.. MemberSamples()], static bytes =>
     {
         if (MembershipEncoding.TryDecode(bytes, out var membership)) membership.Encode();
@@ -73,7 +77,13 @@ internal static class PeerTargets
         for (var kind = 0; kind < s_kinds.Length; kind++)
             foreach (var message in SampleMessages.Of(s_kinds[kind].Type))
                 yield return [(byte)kind, .. header, .. message.ToByteArray()];
-        var append = new Wire.AppendEntries { Term = 3, PreviousIndex = 4, PreviousTerm = 2, Entries = { new Wire.Entry { Index = 5, Term = 3 } } };
+        var append = new Wire.AppendEntries
+        {
+            Term = 3,
+            PreviousIndex = 4,
+            PreviousTerm = 2,
+            Entries = { new Wire.Entry { Index = 5, Term = 3 } },
+        };
         yield return [0, .. header, .. append.ToByteArray()];
     }
 

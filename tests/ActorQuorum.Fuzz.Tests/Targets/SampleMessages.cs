@@ -10,7 +10,7 @@ internal static class SampleMessages
     private const int Choices = 8;
     private const int Depth = 3;
 
-    /// <summary>Returns messages of a type. They differ in their enums, and in which of several fields that exclude each other is set.</summary>
+    /// <summary>Returns sample messages of a type, which differ in their enum values and oneof cases.</summary>
     public static IEnumerable<IMessage> Of(MessageDescriptor type) =>
         Enumerable.Range(0, Choices).Select(choice => Fill(type, choice, Depth)).DistinctBy(message => message.ToByteString());
 

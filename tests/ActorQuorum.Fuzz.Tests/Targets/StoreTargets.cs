@@ -19,12 +19,13 @@ internal static class StoreTargets
 
     private static readonly (CommandKind Kind, MessageDescriptor Type)[] s_kinds =
     [
-        (CommandKind.Put, PutRequest.Descriptor), (CommandKind.DeleteRange, DeleteRangeRequest.Descriptor), (CommandKind.Range, RangeRequest.Descriptor),
-        (CommandKind.Txn, TxnRequest.Descriptor), (CommandKind.Compact, CompactionRequest.Descriptor), (CommandKind.Auth, AuthChange.Descriptor),
+        (CommandKind.Put, PutRequest.Descriptor), (CommandKind.DeleteRange, DeleteRangeRequest.Descriptor),
+        (CommandKind.Range, RangeRequest.Descriptor), (CommandKind.Txn, TxnRequest.Descriptor),
+        (CommandKind.Compact, CompactionRequest.Descriptor), (CommandKind.Auth, AuthChange.Descriptor),
         (CommandKind.Alarm, AlarmRequest.Descriptor), (CommandKind.HashKV, HashKVRequest.Descriptor),
     ];
 
-    /// <summary>An invalid command gets an error as its answer. An exception would stop all nodes.</summary>
+    /// <summary>An invalid command must produce an error result, because an exception would stop all nodes.</summary>
     public static FuzzTarget Commands { get; } = new("commands", [.. CommandSamples()], static bytes =>
     {
         if (bytes.Length == 0) return;
@@ -37,32 +38,36 @@ internal static class StoreTargets
         store.TakeLeaseChanges();
     })
     {
-        // A node does not add such a command to its log.
+        // A command for an unknown processor is rejected before it reaches the log.
         Refusals = [typeof(MissingProcessorException)], FixedBytes = 1 << 20,
     };
 
-    public static FuzzTarget State { get; } = new("state in a snapshot", [StateOf(NewStore(withUsers: false)), StateOf(NewStore(withUsers: true))], static bytes =>
+    public static FuzzTarget State { get; } = new(
+        "state in a snapshot", [StateOf(NewStore(withUsers: false)), StateOf(NewStore(withUsers: true))], static bytes =>
     {
         var store = new KeyValueStore();
         var restore = store.BeginRestore();
         restore.Read(new Source(bytes));
         restore.Install();
 
-        // An accepted state can be used.
-        store.View.Query(Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) }));
+        // Every accepted state must be usable.
+        store.View.Query(
+            Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) }));
         store.Apply(100, Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }, Caller.Process));
         StateOf(store);
     })
     { Refusals = [typeof(SnapshotDamagedException)] };
 
-    /// <summary>Returns a store with keys, a deleted key, older versions, a lease and perhaps users.</summary>
+    /// <summary>Returns a store with keys, a deleted key, older versions, a lease and optionally users.</summary>
     public static KeyValueStore NewStore(bool withUsers)
     {
         var store = new KeyValueStore();
         var index = 0L;
         void Apply(CommandKind kind, IMessage request) => store.Apply(++index, Command.Encode(kind, request, Caller.Process));
         void Put(string key, long lease = 0) =>
-            Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("value"), Lease = lease });
+            Apply(
+                CommandKind.Put,
+                new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("value"), Lease = lease });
         store.Apply(++index, LeaseRequests.Grant(Lease, 60));
         Put("a");
         Put("a");
@@ -78,7 +83,12 @@ internal static class StoreTargets
             Apply(CommandKind.Auth, new AuthChange { Kind = Kind.GrantRole, User = name, Role = name });
         }
 
-        Apply(CommandKind.Auth, new AuthChange { Kind = Kind.GrantPermission, Role = "a", Permission = new() { Access = 2, Key = ByteString.CopyFromUtf8("a") } });
+        Apply(CommandKind.Auth, new AuthChange
+        {
+            Kind = Kind.GrantPermission,
+            Role = "a",
+            Permission = new() { Access = 2, Key = ByteString.CopyFromUtf8("a") },
+        });
         Apply(CommandKind.Auth, new AuthChange { Kind = Kind.Enable, Secret = ByteString.CopyFromUtf8("key") });
         return store;
     }

@@ -14,7 +14,8 @@ internal static class WatchTarget
     private static readonly Node s_node = new();
 
     /// <summary>The stream gets each request twice, and sends the answers and events.</summary>
-    public static FuzzTarget Requests { get; } = new("watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Select(request => request.ToByteArray())], static bytes =>
+    public static FuzzTarget Requests { get; } = new(
+        "watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Select(request => request.ToByteArray())], static bytes =>
     {
         var request = WatchBase.Parse(bytes);
         using var ending = new CancellationTokenSource();
@@ -22,8 +23,9 @@ internal static class WatchTarget
         using var stream = new WatchStream(s_node, s_store.Watches, options, new(), _ => null, new ManualTime());
         for (var i = 0; i < 2; i++) stream.TakeAsync(request, default).GetAwaiter().GetResult();
 
-        // Nothing waits here, so all answers were sent when the call returns.
-        using var output = new WatchOutput(new Client(), PipeWriter.Create(Stream.Null), options.EventMemory, new ManualTime(), ending.Token);
+        // Everything here completes synchronously, so all responses have been sent when SendAsync returns.
+        using var output = new WatchOutput(
+            new Client(), PipeWriter.Create(Stream.Null), options.EventMemory, new ManualTime(), ending.Token);
         var sending = stream.SendAsync(output, ending.Token);
         if (sending.IsFaulted) sending.GetAwaiter().GetResult();
         ending.Cancel();
@@ -43,15 +45,17 @@ internal static class WatchTarget
 
         public NodeStatus Status { get; } = new()
         {
-            ClusterId = 1, Self = s_self, Members = [s_self], Role = ActorQuorum.Role.Leader, Term = 1, Leader = s_self.Id, LastIndex = 1, CommitIndex = 1,
-            AppliedIndex = 1, Revision = 1, LogSizeBytes = 1, CanVote = true,
+            ClusterId = 1, Self = s_self, Members = [s_self], Role = ActorQuorum.Role.Leader, Term = 1, Leader = s_self.Id,
+            LastIndex = 1, CommitIndex = 1, AppliedIndex = 1, Revision = 1, LogSizeBytes = 1, CanVote = true,
         };
 
         public Task Completion => Task.CompletedTask;
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+            throw new NotSupportedException();
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
+        public Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
             throw new NotSupportedException();
     }
 }

@@ -8,7 +8,8 @@ public sealed class ActorSimulationTests
     private readonly ActorSimulation _simulation = new(seed: 7);
 
     /// <summary>
-    /// Another process calculated this hash. String hashes differ between processes, and with them the order of Akka's children.
+    /// The expected hash was computed by another process. This matters because string hash codes, and therefore the order of
+    /// Akka's child actors, differ between processes.
     /// </summary>
     [Fact]
     public void A_seed_gives_the_same_trace_in_every_process()
@@ -34,7 +35,7 @@ public sealed class ActorSimulationTests
     }
 
     [Fact]
-    public void A_condition_that_never_comes_true_is_named()
+    public void A_timeout_reports_the_condition_that_was_not_met()
     {
         var isDone = false;
         Error(() => _simulation.RunUntil(() => isDone, s_second)).ShouldContain("did not happen within 1 s: () => isDone");
@@ -43,7 +44,7 @@ public sealed class ActorSimulationTests
     }
 
     [Fact]
-    public void Any_exception_of_a_test_names_the_seed()
+    public void Any_exception_from_a_test_is_reported_with_the_seed()
     {
         var failure = Should.Throw<SimulationFailedException>(() =>
             ActorSimulation.TrySeeds(9, simulation => simulation.Seed.ShouldBeLessThan(5)));
@@ -67,7 +68,7 @@ public sealed class ActorSimulationTests
     }
 
     [Fact]
-    public void An_async_handler_that_waits_for_real_time_is_named() =>
+    public void An_async_handler_that_waits_for_real_time_is_reported() =>
         ErrorOf(actor => actor.OnAsync<string>(_ => Task.Delay(Timeout.Infinite)))
             .ShouldContain("akka://one/user/actor waits for a task in an async handler");
 
@@ -77,11 +78,11 @@ public sealed class ActorSimulationTests
         .ShouldContain("in one failed: on purpose");
 
     [Fact]
-    public void Actors_that_never_rest_are_an_error() =>
+    public void An_endless_message_loop_is_an_error() =>
         ErrorOf(actor => actor.On<string>(actor.Me.Tell)).ShouldContain("steps at 0 s");
 
     [Fact]
-    public void A_message_that_cannot_travel_is_an_error()
+    public void A_message_that_cannot_be_serialized_is_an_error()
     {
         _simulation.Start("two", system => system.ActorOf(Scripted.That(actor => actor.On<object>(_ => { })), "any"));
         ErrorOf(actor => actor.On<string>(_ => _simulation.Find("two", "/user/any").Tell(new Untransportable())))
@@ -89,7 +90,7 @@ public sealed class ActorSimulationTests
     }
 
     [Fact]
-    public void Without_serialization_it_travels()
+    public void An_unserializable_message_is_delivered_when_serialization_is_off()
     {
         var seen = new List<object>();
         _simulation.SerializeMessages = false;

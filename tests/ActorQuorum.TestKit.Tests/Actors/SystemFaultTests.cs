@@ -18,7 +18,7 @@ public sealed class SystemFaultTests
     }
 
     [Fact]
-    public void A_forwarded_message_is_answered_to_its_first_sender()
+    public void The_reply_to_a_forwarded_message_goes_to_the_original_sender()
     {
         StartEcho("three");
         _simulation.Start("two", system => system.ActorOf(Scripted.That(actor => actor.On<string>(text =>
@@ -141,7 +141,7 @@ public sealed class SystemFaultTests
     }
 
     [Fact]
-    public void A_reference_to_a_third_system_can_be_sent_on()
+    public void A_reference_to_a_third_system_can_be_passed_on()
     {
         _simulation.Start("three", system => system.ActorOf(Scripted.Records(_seen), "all"));
         _simulation.Start("two", system => system.ActorOf(Scripted.That(actor =>

@@ -33,7 +33,7 @@ public sealed class VirtualTimeTests
     }
 
     [Fact]
-    public void A_receive_timeout_comes_after_silence()
+    public void A_receive_timeout_fires_when_no_messages_arrive()
     {
         _simulation.Start("one", system => system.ActorOf(Scripted.That(actor =>
         {
@@ -79,7 +79,7 @@ public sealed class VirtualTimeTests
     }
 
     [Fact]
-    public void Death_watch_reports_the_end_of_a_child()
+    public void Death_watch_reports_a_terminated_child()
     {
         _simulation.Start("one", system => system.ActorOf(Scripted.That(actor =>
         {

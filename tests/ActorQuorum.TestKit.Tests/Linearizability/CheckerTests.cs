@@ -9,7 +9,7 @@ public sealed class CheckerTests
     [Fact]
     public void The_checker_reports_that_it_has_reached_its_limit()
     {
-        // Twelve simultaneous appends, and a value that no order of them can give.
+        // Twelve concurrent appends, and a read of a value that no order of them can produce.
         var appends = Enumerable.Range(0, 12).Select(i => Done(i, KeyValueInput.Append("k", $"{(char)('a' + i)}"), 0, 50));
         var history = appends.Append(new(99, KeyValueInput.Get("k"), KeyValueOutput.Got("abc"), 60, 70)).ToList();
         var result = LinearizabilityChecker.Check(new KeyValueModel(), history, maxSteps: 1000);
@@ -22,14 +22,15 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_check_ends_when_it_is_cancelled()
+    public void A_check_can_be_cancelled()
     {
         Operation<KeyValueInput, KeyValueOutput>[] history = [Done(1, KeyValueInput.Put("k", "a"), 0, 10)];
-        Should.Throw<OperationCanceledException>(() => LinearizabilityChecker.Check(new KeyValueModel(), history, cancellationToken: new(canceled: true)));
+        Should.Throw<OperationCanceledException>(
+            () => LinearizabilityChecker.Check(new KeyValueModel(), history, cancellationToken: new(canceled: true)));
     }
 
     [Fact]
-    public void A_violation_at_one_key_matters_more_than_a_limit_at_another()
+    public void A_violation_for_one_key_is_reported_even_if_another_key_hits_the_step_limit()
     {
         var hard = Enumerable.Range(0, 12).Select(i => Done(i, KeyValueInput.Append("hard", $"{(char)('a' + i)}"), 0, 50));
         Operation<KeyValueInput, KeyValueOutput>[] rest =
@@ -44,7 +45,7 @@ public sealed class CheckerTests
         result.ToString().ShouldContain("a shorter one may exist");
     }
 
-    /// <summary>This would take 2 to the power of 60 steps without the rules for operations with an unknown outcome.</summary>
+    /// <summary>This would take 2^60 steps without the pruning of operations with an unknown outcome.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -68,7 +69,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Many_readers_at_once_do_not_multiply_the_orders()
+    public void Many_concurrent_readers_do_not_multiply_the_orders()
     {
         var history = new List<Operation<RegisterInput, RegisterOutput>> { new(0, RegisterInput.Write(1), RegisterOutput.Done, 0, 100) };
         for (var i = 0; i < 200; i++) history.Add(new(1 + i, RegisterInput.Read, RegisterOutput.Read(i % 2 == 0 ? null : 1), 1, 99));
@@ -93,7 +94,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData("b", false)]
     [InlineData("a", true)]
-    public void A_model_of_a_user_is_checked(string first, bool isLinearizable)
+    public void A_custom_model_can_be_checked(string first, bool isLinearizable)
     {
         var recorder = new HistoryRecorder<(bool IsEnqueue, string Item), string>();
         foreach (var item in (string[])["a", "b"]) recorder.Return(recorder.Call(1, (true, item)), item);

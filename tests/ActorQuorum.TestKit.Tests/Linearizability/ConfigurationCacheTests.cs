@@ -10,7 +10,7 @@ public sealed class ConfigurationCacheTests
     private readonly ConfigurationCache<string?> _cache = new(StringComparer.Ordinal);
 
     [Fact]
-    public void A_configuration_is_new_once()
+    public void A_configuration_is_added_only_once()
     {
         _cache.Add(Set([1, 2], []), "a").ShouldBeTrue();
         _cache.Add(Set([2, 1], []), "a").ShouldBeFalse();
@@ -21,16 +21,16 @@ public sealed class ConfigurationCacheTests
     }
 
     [Fact]
-    public void A_configuration_is_only_better_with_fewer_lost_operations()
+    public void A_configuration_covers_those_with_a_superset_of_its_lost_operations()
     {
         _cache.Add(Set([1], [3, 65]), "a").ShouldBeTrue();
         _cache.Add(Set([1], [3, 4, 65]), "a").ShouldBeFalse();
-        _cache.Add(Set([1], [3, 66]), "a").ShouldBeTrue("neither is part of the other");
+        _cache.Add(Set([1], [3, 66]), "a").ShouldBeTrue("neither is a subset of the other");
         _cache.Add(Set([1], [3]), "a").ShouldBeTrue();
         _cache.Add(Set([1], [3, 69]), "a").ShouldBeFalse();
     }
 
-    /// <summary>Compares sets that contain full and empty words with ordinary sets.</summary>
+    /// <summary>Checks the compressed bit set against an ordinary set.</summary>
     [Fact]
     public void Two_sets_are_equal_only_with_the_same_elements()
     {

@@ -26,7 +26,7 @@ public sealed class PropertyTests
             ShouldExplain(end.Order, history);
         });
 
-    /// <summary>Few operations and values, much overlap and many missing answers: here the search skips many orders.</summary>
+    /// <summary>Few distinct values, heavy overlap and many missing answers make the search prune many orders.</summary>
     [Theory]
     [InlineData(5, 10, 30)]
     [InlineData(7, 25, 40)]

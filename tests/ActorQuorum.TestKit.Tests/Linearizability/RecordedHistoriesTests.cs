@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Tests.Linearizability;
 /// <summary>Histories of etcd and another key-value store, with known verdicts.</summary>
 public sealed class RecordedHistoriesTests
 {
-    /// <summary>Takes far less than a second, and is far more than any of these histories needs.</summary>
+    /// <summary>Far more steps than any of these histories needs, yet still well under a second.</summary>
     private const long MaxSteps = 1_000_000;
 
     public static TheoryData<string, string> Verdicts()
@@ -33,7 +33,7 @@ public sealed class RecordedHistoriesTests
         if (result.Counterexample is { } counterexample) counterexample.IsShortest.ShouldBeTrue();
     }
 
-    /// <summary>A reader that skips lines would still give many correct verdicts.</summary>
+    /// <summary>Tests the parser, because a parser that skipped lines would still produce many correct verdicts.</summary>
     [SkippableTheory]
     [InlineData("etcd_000.log")]
     [InlineData("etcd_029.log")]

@@ -11,7 +11,7 @@ public sealed class ReportTests
     private const string StaleRead = "0 write 1; 0 ok; 1 write 2; 2 read; 2 = 2; 3 read; 3 = 1; 1 ok; 0 read; 0 = 2";
 
     [Fact]
-    public void A_counterexample_as_text()
+    public void A_counterexample_is_formatted_as_text()
     {
         Check(StaleRead).ToString().ShouldBe(
             """
@@ -73,7 +73,7 @@ public sealed class ReportTests
         page.Descendants().Count(e => e.Name.LocalName == "circle").ShouldBe(3);
     }
 
-    /// <summary>The line of each order goes through the bar of each operation, and always to the right.</summary>
+    /// <summary>The line of each order goes through the bar of each operation, from left to right.</summary>
     [Fact]
     public void Points_lie_on_their_bars_in_order()
     {

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Recording;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 
-/// <summary>A scripted run with explanations, for the replay page. Its network is slow, so that messages can be seen.</summary>
+/// <summary>A scripted, narrated run for the replay page. The network is slowed down so that messages are visible in flight.</summary>
 internal sealed class Lesson
 {
     private readonly SimulatedCluster _cluster;
@@ -19,15 +19,22 @@ internal sealed class Lesson
     public static RunRecording Election()
     {
         var lesson = new Lesson(seed: 11);
-        lesson.Say("Five nodes start, and nobody leads them. Each one waits for a leader, and each for a different time.");
-        lesson.Until(Role.PreCandidate, "{0} has waited longest. Before it disturbs the others, it asks whether it could win.");
-        lesson.Until(Role.Candidate, "A majority would vote for it. So {0} begins a new term, votes for itself, and asks for votes. Each node has one vote in a term.");
-        var leader = lesson.Until(Role.Leader, "{0} has the votes of a majority. No other node can get one in this term, so there is never a second leader.");
+        lesson.Say("Five nodes start without a leader. Each node waits for its own random timeout.");
+        lesson.Until(Role.PreCandidate, "{0} times out first. Before it starts an election, it asks whether it could win.");
+        lesson.Until(
+            Role.Candidate,
+            "A majority would vote for it. So {0} begins a new term, votes for itself, and asks for votes. "
+            + "Each node has one vote in a term.");
+        var leader = lesson.Until(
+            Role.Leader,
+            "{0} has the votes of a majority. No other node can win a majority in this term, so there is only one leader.");
         lesson.Run(60);
         lesson.Say($"The heartbeats of {leader.Name} tell the others that it is alive. Otherwise, they would elect another leader.");
         lesson.Run(140);
         lesson.Write(leader, $"A client writes to {leader.Name}, which sends the new entry to all nodes.");
-        lesson.Say("A majority has the entry on disk: it is committed, and the client gets its answer. The others learn this with the next messages.");
+        lesson.Say(
+            "A majority has the entry on disk: it is committed, and the client gets its answer. "
+            + "The others learn this with the next messages.");
         lesson.Run(120);
         return lesson.End();
     }
@@ -37,16 +44,24 @@ internal sealed class Lesson
     {
         var lesson = new Lesson(seed: 3);
         var first = lesson.Prepare();
-        lesson.Say($"{first.Name} leads. All nodes have the same log.");
+        lesson.Say($"{first.Name} is the leader. All nodes have the same log.");
         lesson.Run(80);
         var last = first.Core.Log.LastIndex;
         lesson._cluster.Put(first, "colour", "green");
         lesson.Say($"A client writes to {first.Name}. The new entry is on its way.");
         lesson.RunUntil(() => lesson.Others(first).Any(node => node.DurableIndex > last), "another node has the entry");
         lesson._cluster.Crash(first);
-        lesson.Say($"{first.Name} crashes before it can answer the client. Other nodes have the entry, but they do not know whether it is committed.");
-        lesson.Until(Role.PreCandidate, "There was no heartbeat for a while, and {0} is the first to notice. Nodes only vote for a log that is at least as new as their own.");
-        var second = lesson.Until(Role.Leader, "{0} leads now. It has the entry, so it is not lost. When it commits an entry of its own, this one is committed too.");
+        lesson.Say(
+            $"{first.Name} crashes before it can answer the client. "
+            + "Other nodes have the entry, but they do not know whether it is committed.");
+        lesson.Until(
+            Role.PreCandidate,
+            "There was no heartbeat for a while, and {0} is the first to notice. "
+            + "Nodes only vote for a log that is at least as new as their own.");
+        var second = lesson.Until(
+            Role.Leader,
+            "{0} is the new leader. It has the entry, so the write is not lost. "
+            + "When it commits an entry of its own, the earlier entry is committed too.");
         lesson.RunUntil(() => second.CommitIndex == second.Core.Log.LastIndex, "all entries are committed");
         lesson.Run(100);
         lesson._cluster.Restart(first);
@@ -62,19 +77,21 @@ internal sealed class Lesson
         var cluster = lesson._cluster;
         var first = lesson.Prepare();
         var friend = lesson.Others(first).First();
-        lesson.Say($"{first.Name} leads five nodes.");
+        lesson.Say($"{first.Name} is the leader of five nodes.");
         lesson.Run(80);
         string[] minority = [first.Name, friend.Name];
         cluster.Partition(minority, [.. cluster.Nodes.Select(node => node.Name).Except(minority)]);
-        lesson.Say($"The network splits. {first.Name} still believes that it leads, but it reaches only {friend.Name}.");
+        lesson.Say($"The network splits. {first.Name} still believes that it is the leader, but it can reach only {friend.Name}.");
         lesson.Run(40);
         var lost = cluster.Put(first, "colour", "red");
-        lesson.Say($"A client writes to {first.Name}. Two of five nodes store the entry. That is no majority, so it is not committed, and the client gets no answer.");
+        lesson.Say(
+            $"A client writes to {first.Name}. Two of five nodes store the entry. "
+            + "That is not a majority, so the entry is not committed, and the client gets no answer.");
         lesson.RunUntil(() => first.Role != Role.Leader, "the old leader steps down");
         lesson.Say($"{first.Name} has not heard from a majority for too long, and steps down.");
         lesson.RunUntil(() => cluster.Leader is { } other && !minority.Contains(other.Name), "the majority elects a leader");
         var second = cluster.Leader!;
-        lesson.Say($"The three others are a majority. {second.Name} leads them in a new term.");
+        lesson.Say($"The other three nodes are a majority. {second.Name} becomes their leader in a new term.");
         lesson.Run(80);
         lesson.Write(second, $"A client writes to {second.Name}, and this entry is committed.");
         lesson.Run(80);
@@ -82,10 +99,12 @@ internal sealed class Lesson
         lesson.SlowDown();
         lesson.Say($"The network works again. {first.Name} hears of the new term, and follows {second.Name}.");
         lesson.RunUntil(() => first.LogTerms[^1] == second.Term, "the old leader has the entries of the new one");
-        lesson.Say($"{second.Name} has replaced the entry that was never committed. {first.Name} still knows the client's request, and forwards it.");
+        lesson.Say(
+            $"{second.Name} has replaced the entry that was never committed. "
+            + $"{first.Name} still has the client's request, and forwards it.");
         lesson.RunUntil(() => lost.IsEnded, "the first client gets its answer");
         lost.Result.ShouldNotBeNull().IsSuccess.ShouldBeTrue();
-        lesson.Say($"Now the first client gets its answer, too. All logs become equal.");
+        lesson.Say($"Now the first client gets its answer, too. All logs converge.");
         lesson.Converge();
         return lesson.End();
     }
@@ -97,11 +116,13 @@ internal sealed class Lesson
         foreach (var value in new[] { "one", "two", "three" })
         {
             var put = _cluster.Put(leader, "number", value);
-            _cluster.RunUntil(() => put.IsEnded, "the write ends");
+            _cluster.RunUntil(() => put.IsEnded, "the write completes");
         }
 
         _cluster.RunUntilConverged();
-        _cluster.RunUntil(() => _cluster.Nodes.All(node => node.CanVote && node.CommitIndex == leader.CommitIndex), "all nodes know what is committed");
+        _cluster.RunUntil(
+            () => _cluster.Nodes.All(node => node.CanVote && node.CommitIndex == leader.CommitIndex),
+            "all nodes know what is committed");
         return leader;
     }
 
@@ -109,7 +130,8 @@ internal sealed class Lesson
 
     private void SlowDown() => _cluster.Delay(_ => TimeSpan.FromMilliseconds(6));
 
-    private void Say(string text) => (_recorder ??= _cluster.Record(RecordingWindow.Default with { Length = RecordingWindow.MaxLength })).Say(text);
+    private void Say(string text) =>
+        (_recorder ??= _cluster.Record(RecordingWindow.Default with { Length = RecordingWindow.MaxLength })).Say(text);
 
     private void Run(int milliseconds) => _cluster.RunFor(TimeSpan.FromMilliseconds(milliseconds));
 
@@ -128,7 +150,7 @@ internal sealed class Lesson
     {
         var put = _cluster.Put(node, "colour", "blue");
         Say(text);
-        RunUntil(() => put.IsEnded, "the write ends");
+        RunUntil(() => put.IsEnded, "the write completes");
         put.Result.ShouldNotBeNull().IsSuccess.ShouldBeTrue();
     }
 

@@ -3,7 +3,7 @@ using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 
-/// <summary>The recorded runs in the web page of each node. docs/simulator.md has the command that records them again.</summary>
+/// <summary>Tests the recorded runs shown on each node's web page. docs/simulator.md explains how to regenerate them.</summary>
 [Trait("Issue", "17.4")]
 public sealed class LessonTests
 {
@@ -18,7 +18,7 @@ public sealed class LessonTests
 
     public static TheoryData<string> Names => [.. s_lessons.Keys];
 
-    /// <summary>The script checks that each run still shows what its explanations say.</summary>
+    /// <summary>Running a lesson also verifies that the run still matches its narration.</summary>
     [Theory]
     [MemberData(nameof(Names))]
     public void A_lesson_is_recorded_in_a_small_file(string name)

@@ -8,7 +8,8 @@ namespace ActorQuorum.TestKit.Tests.Recording;
 [Trait("Issue", "17.4")]
 public sealed class RunRecorderTests
 {
-    private static readonly SimulationOptions s_options = new() { Seed = 4, Duration = TimeSpan.FromSeconds(5), Compacts = true, Snapshots = true, Changes = true, Leases = true };
+    private static readonly SimulationOptions s_options =
+        new() { Seed = 4, Duration = TimeSpan.FromSeconds(5), Compacts = true, Snapshots = true, Changes = true, Leases = true };
 
     [Fact]
     public void Recording_does_not_change_a_run()
@@ -34,7 +35,8 @@ public sealed class RunRecorderTests
         using var recording = JsonDocument.Parse(Json(s_options, new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2))));
         var slices = recording.RootElement.GetProperty("slices").EnumerateArray().ToArray();
         slices.Select(slice => slice.GetProperty("at").GetInt64()).ShouldBe([2_000_000, 3_000_000]);
-        var times = slices.SelectMany(slice => slice.GetProperty("events").EnumerateArray()).Select(happening => happening.GetProperty("at").GetInt64()).ToArray();
+        var times = slices.SelectMany(slice => slice.GetProperty("events").EnumerateArray())
+            .Select(happening => happening.GetProperty("at").GetInt64()).ToArray();
         times.ShouldBeInOrder();
         times.ShouldAllBe(at => at >= 2_000_000 && at < 4_000_000);
     }
@@ -55,7 +57,7 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
-    public void A_run_that_nobody_waits_for_ends()
+    public void A_recorded_run_can_be_cancelled()
     {
         using var gone = new CancellationTokenSource();
         var run = new SimulationRun(s_options);
@@ -65,19 +67,20 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
-    public void Faults_are_recorded_with_what_they_leave()
+    public void Faults_are_recorded_with_the_resulting_state()
     {
         var cluster = new SimulatedCluster(3, seed: 7);
         var leader = cluster.RunUntilLeader();
         var recorder = cluster.Record(RecordingWindow.Default);
         var put = cluster.Put(leader, "a", "b");
-        cluster.RunUntil(() => put.IsEnded, "the write ends");
+        cluster.RunUntil(() => put.IsEnded, "the write completes");
         cluster.Partition([leader.Name]);
         cluster.Heal();
         cluster.Crash(leader);
         cluster.RunUntilLeader();
         using var json = JsonDocument.Parse(Json(recorder.End(violation: null)));
-        var events = json.RootElement.GetProperty("slices").EnumerateArray().SelectMany(slice => slice.GetProperty("events").EnumerateArray()).ToArray();
+        var events = json.RootElement.GetProperty("slices").EnumerateArray()
+            .SelectMany(slice => slice.GetProperty("events").EnumerateArray()).ToArray();
         string Kind(JsonElement happening) => happening.GetProperty("is").GetString()!;
         events.Count(happening => Kind(happening) == "cut").ShouldBe(6);
         events.Count(happening => Kind(happening) == "heal").ShouldBe(1);
@@ -89,7 +92,8 @@ public sealed class RunRecorderTests
         elected.GetProperty("votes").GetArrayLength().ShouldBe(2);
     }
 
-    private static string Json(SimulationOptions options, RecordingWindow window) => Json(RunRecording.Of(new(options), window, CancellationToken.None));
+    private static string Json(SimulationOptions options, RecordingWindow window) =>
+        Json(RunRecording.Of(new(options), window, CancellationToken.None));
 
     private static string Json(RunRecording recording)
     {
@@ -98,9 +102,10 @@ public sealed class RunRecorderTests
         return System.Text.Encoding.UTF8.GetString(stream.ToArray());
     }
 
-    /// <summary>A guarantee that no cluster keeps.</summary>
+    /// <summary>An invariant that every cluster eventually violates.</summary>
     private sealed class NoEntry500 : ClusterInvariant
     {
-        public override void Changed(SimulatedNode node, CoreView before) => Require(node.Core.Log.LastIndex < 500, $"{node.Name} has entry 500");
+        public override void Changed(SimulatedNode node, CoreView before) =>
+            Require(node.Core.Log.LastIndex < 500, $"{node.Name} has entry 500");
     }
 }

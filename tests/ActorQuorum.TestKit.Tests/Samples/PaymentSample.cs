@@ -3,7 +3,7 @@ using Akka.Actor;
 namespace ActorQuorum.TestKit.Tests.Samples;
 
 /// <summary>
-/// A shop pays to an account in another system and retries until it gets a receipt. The sample of docs/guides/test-your-actors.md.
+/// The sample from docs/guides/test-your-actors.md: a shop pays into a remote account and retries until it gets a receipt.
 /// </summary>
 public sealed class PaymentSample
 {
@@ -24,7 +24,7 @@ public sealed class PaymentSample
     }
 
     [Fact]
-    public void An_account_that_knows_its_receipts_is_correct_with_every_seed() =>
+    public void An_account_that_deduplicates_payments_is_correct_with_every_seed() =>
         ActorSimulation.TrySeeds(50, PayDuringPartition<CarefulAccount>);
 
     [Fact]

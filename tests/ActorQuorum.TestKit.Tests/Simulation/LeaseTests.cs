@@ -16,7 +16,8 @@ public sealed class LeaseTests
         {
             reached.Add(new SimulationRun(new()
             {
-                Seed = seed, Nodes = seed % 2 == 0 ? 3 : 5, Duration = TimeSpan.FromSeconds(20), Snapshots = true, Changes = seed % 4 == 0, Leases = true,
+                Seed = seed, Nodes = seed % 2 == 0 ? 3 : 5, Duration = TimeSpan.FromSeconds(20),
+                Snapshots = true, Changes = seed % 4 == 0, Leases = true,
             }).Execute().Reached);
         }
 
@@ -36,7 +37,7 @@ public sealed class LeaseTests
         var last = old.LogTerms.Count;
         cluster.Isolate(old);
         cluster.RunUntil(() => old.LogTerms.Count > last, "the old leader cannot commit the expiry of the lease");
-        cluster.RunUntil(() => cluster.Leader is { } leader && leader != old, "another leads");
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != old, "a new leader is elected");
 
         Succeed(cluster, cluster.KeepAlive(cluster.RunUntilLeader(), Lease));
         cluster.Heal();
@@ -47,7 +48,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_new_leader_restarts_the_time_of_a_lease()
+    public void A_new_leader_resets_the_TTL_of_a_lease()
     {
         var cluster = new SimulatedCluster(3, seed: 2);
         var old = cluster.RunUntilLeader();

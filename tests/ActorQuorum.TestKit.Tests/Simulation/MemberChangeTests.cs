@@ -34,7 +34,8 @@ public sealed class MemberChangeTests
     {
         var reached = new Invariants.CoverageCounts();
         for (ulong seed = 200; seed < 206; seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(20), Changes = true }).Execute().Reached);
+            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(20), Changes = true })
+                .Execute().Reached);
         reached.Changes.ShouldBeGreaterThan(60);
         reached.JointChanges.ShouldBeGreaterThan(10);
         reached.Joins.ShouldBeGreaterThan(10);
@@ -42,12 +43,15 @@ public sealed class MemberChangeTests
     }
 
     [Fact]
-    public void The_loss_of_an_older_write_after_a_node_joined_is_found()
+    public void The_checker_detects_a_write_that_was_lost_after_a_node_joined()
     {
         // Some seeds overwrite all old values before they are read again.
-        var (history, read) = Enumerable.Range(200, 30).Select(seed => FindReadOfOldValue((ulong)seed)).First(found => found.Read is not null);
+        var (history, read) = Enumerable.Range(200, 30)
+            .Select(seed => FindReadOfOldValue((ulong)seed))
+            .First(found => found.Read is not null);
 
-        Operation<KeyValueInput, KeyValueOutput> gone = new(read!.Client, read.Input, KeyValueOutput.Got(null), read.CallTime, read.ReturnTime!.Value);
+        Operation<KeyValueInput, KeyValueOutput> gone =
+            new(read!.Client, read.Input, KeyValueOutput.Got(null), read.CallTime, read.ReturnTime!.Value);
         LinearizabilityChecker.Check(new KeyValueModel(), history.Select(operation => operation == read ? gone : operation).ToArray())
             .IsLinearizable.ShouldBeFalse();
     }
@@ -102,7 +106,7 @@ public sealed class MemberChangeTests
     }
 
     [Fact]
-    public void The_successor_detaches_a_leader()
+    public void A_leader_is_detached_by_its_successor()
     {
         var cluster = new SimulatedCluster(3, seed: 5);
         var leader = cluster.RunUntilLeader();
@@ -117,7 +121,7 @@ public sealed class MemberChangeTests
 
     [Theory]
     [InlineData("attach", QuorumError.AlreadyAMember)]
-    [InlineData("detach stranger", QuorumError.NoSuchMember)]
+    [InlineData("detach non-member", QuorumError.NoSuchMember)]
     [InlineData("detach all", QuorumError.TooFewVoters)]
     [InlineData("promote voter", QuorumError.NotALearner)]
     [InlineData("promote late", QuorumError.LearnerBehind)]
@@ -133,7 +137,7 @@ public sealed class MemberChangeTests
             var refused = change switch
             {
                 "attach" => cluster.Attach(asked, leader),
-                "detach stranger" => cluster.Detach(asked, stranger),
+                "detach non-member" => cluster.Detach(asked, stranger),
                 "detach all" => cluster.Detach(asked, [.. cluster.Nodes.Take(3)]),
                 "promote voter" => cluster.Promote(asked, leader),
                 _ => cluster.Promote(asked, late),
@@ -170,26 +174,34 @@ public sealed class MemberChangeTests
         cluster.RunUntilConverged();
     }
 
-    /// <summary>Returns the history of a run, and a read after a node joined that found an older value.</summary>
-    private static (IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> History, Operation<KeyValueInput, KeyValueOutput>? Read) FindReadOfOldValue(ulong seed)
+    /// <summary>
+    /// Returns a run's history, and a read that started after a node joined and returned a value written before the join.
+    /// </summary>
+    private static (IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> History, Operation<KeyValueInput, KeyValueOutput>? Read)
+        FindReadOfOldValue(ulong seed)
     {
         using var trace = new StringWriter();
         var run = new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [], Changes = true, Trace = trace });
         run.Execute();
         string[] joins = [.. trace.ToString().Split('\n').Where(line => line.Contains("Fault join ", StringComparison.Ordinal))];
         var joined = joins[joins.Length / 2].TrimStart();
-        var ticks = (long)(double.Parse(joined[..joined.IndexOf(' ', StringComparison.Ordinal)], CultureInfo.InvariantCulture) * TimeSpan.TicksPerMillisecond);
+        var ticks = (long)(double.Parse(joined[..joined.IndexOf(' ', StringComparison.Ordinal)], CultureInfo.InvariantCulture)
+            * TimeSpan.TicksPerMillisecond);
         var acknowledged = run.History.Where(operation => operation.ReturnTime < ticks && operation.Input.Kind == KeyValueOperation.Put)
             .Select(operation => operation.Input.Value).ToHashSet();
         return (run.History, run.History.FirstOrDefault(operation =>
-            operation.CallTime > ticks && operation.Input.Kind == KeyValueOperation.Get && acknowledged.Contains(operation.Outcome.Output.Value)
+            operation.CallTime > ticks && operation.Input.Kind == KeyValueOperation.Get
+            && acknowledged.Contains(operation.Outcome.Output.Value)
             && !MayBeDeleted(run.History, operation)));
     }
 
     /// <summary>Whether a delete may have taken effect between the write of a value and the read that found it.</summary>
-    private static bool MayBeDeleted(IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> history, Operation<KeyValueInput, KeyValueOutput> read)
+    private static bool MayBeDeleted(
+        IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> history, Operation<KeyValueInput, KeyValueOutput> read)
     {
-        var written = history.First(operation => operation.Input.Kind == KeyValueOperation.Put && operation.Input.Value == read.Outcome.Output.Value).CallTime;
+        var written = history
+            .First(operation => operation.Input.Kind == KeyValueOperation.Put && operation.Input.Value == read.Outcome.Output.Value)
+            .CallTime;
         return history.Any(operation => operation.Input.Kind == KeyValueOperation.Delete && operation.Input.Key == read.Input.Key
             && operation.CallTime < read.ReturnTime && (operation.ReturnTime ?? long.MaxValue) > written);
     }

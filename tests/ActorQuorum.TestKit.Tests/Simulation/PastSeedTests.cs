@@ -3,10 +3,10 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>Seeds that found a bug, with the settings of that time. docs/proof.md describes the bugs.</summary>
+/// <summary>Seeds that found a bug, with the settings used at the time. docs/proof.md describes the bugs.</summary>
 public sealed class PastSeedTests
 {
-    /// <summary>The faults that existed then. With other faults, a seed gives another run.</summary>
+    /// <summary>The faults that existed at the time. With a different set of faults, the same seed produces a different run.</summary>
     private static readonly ImmutableArray<FaultKind> s_asItWas = [.. Nemesis.All.Where(fault => fault <= FaultKind.Reordering)];
     private static readonly ImmutableArray<FaultKind> s_upToSolo = [.. Nemesis.All.Where(fault => fault <= FaultKind.Solo)];
 
@@ -34,11 +34,12 @@ public sealed class PastSeedTests
     }
 
     [Theory]
-    [InlineData(830038, "a detached leader sent itself a membership change again and again without a pause")]
+    [InlineData(830038, "a detached leader sent itself a membership change in an endless loop")]
     [InlineData(7412052, "a leader requested a snapshot for a member that it removed in the same turn, and stopped")]
     public void A_seed_with_changing_members_passes_now(ulong seed, string showed)
     {
-        var report = new SimulationRun(new() { Seed = seed, Faults = s_upToSolo, Compacts = true, Snapshots = true, Changes = true }).Execute();
+        var report = new SimulationRun(new() { Seed = seed, Faults = s_upToSolo, Compacts = true, Snapshots = true, Changes = true })
+            .Execute();
         report.Reached.Changes.ShouldBeGreaterThan(0, showed);
     }
 
@@ -52,8 +53,8 @@ public sealed class PastSeedTests
             Seed = seed,
             Faults =
             [
-                FaultKind.FlipBit, FaultKind.Crash, FaultKind.Partition, FaultKind.Pause, FaultKind.HandOver, FaultKind.PowerLoss, FaultKind.FullDisk,
-                FaultKind.Loss,
+                FaultKind.FlipBit, FaultKind.Crash, FaultKind.Partition, FaultKind.Pause, FaultKind.HandOver, FaultKind.PowerLoss,
+                FaultKind.FullDisk, FaultKind.Loss,
             ],
             Compacts = true, CompactsItself = true, Snapshots = true, Leases = true,
         }).Execute();
@@ -65,7 +66,8 @@ public sealed class PastSeedTests
     public void A_seed_with_interrupted_changes_passes_now(ulong seed, string showed)
     {
         var faults = Nemesis.All.Where(fault => fault <= FaultKind.InterruptedChange);
-        var report = new SimulationRun(new() { Seed = seed, Faults = [.. faults], Compacts = true, Snapshots = true, Changes = true }).Execute();
+        var report = new SimulationRun(new() { Seed = seed, Faults = [.. faults], Compacts = true, Snapshots = true, Changes = true })
+            .Execute();
         report.Reached.Changes.ShouldBeGreaterThan(0, showed);
     }
 }

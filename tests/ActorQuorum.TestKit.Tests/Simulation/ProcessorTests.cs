@@ -36,13 +36,15 @@ public sealed class ProcessorTests
             if (!victim.IsRunning) cluster.Restart(victim);
         }
 
-        cluster.RunUntil(() => requests.TrueForAll(request => request.IsEnded), "every request ends", withinSeconds: 30);
+        cluster.RunUntil(() => requests.TrueForAll(request => request.IsEnded), "every request completes", withinSeconds: 30);
         cluster.RunUntilConverged();
 
-        var counted = requests.Where(request => request.Result is { IsSuccess: true }).Select(request => new Bytes(request.Result!.Payload).ToString()).ToArray();
+        var counted = requests.Where(request => request.Result is { IsSuccess: true })
+            .Select(request => new Bytes(request.Result!.Payload).ToString()).ToArray();
         counted.Length.ShouldBeGreaterThan(20);
         counted.ShouldBeUnique();
-        requests.Where(request => request.Result is { IsSuccess: false }).ShouldAllBe(request => request.Result!.Code == 10 && request.Result.Error!.Contains("'one' is not a number"));
+        requests.Where(request => request.Result is { IsSuccess: false })
+            .ShouldAllBe(request => request.Result!.Code == 10 && request.Result.Error!.Contains("'one' is not a number"));
         var sum = int.Parse(cluster.Nodes[0].Content["sum"], CultureInfo.InvariantCulture);
         sum.ShouldBeInRange(counted.Length, requests.Count * 4 / 5);
         cluster.Nodes.Select(node => node.Digest).Distinct().ShouldHaveSingleItem();
@@ -52,7 +54,8 @@ public sealed class ProcessorTests
     private static void AddCounter(QuorumBuilder builder) => builder.AddProcessor("add", (store, payload) =>
     {
         store.Put("tried", payload);
-        if (!int.TryParse(payload.ToString(), CultureInfo.InvariantCulture, out var number)) throw new ProcessorException($"'{payload}' is not a number");
+        if (!int.TryParse(payload.ToString(), CultureInfo.InvariantCulture, out var number))
+            throw new ProcessorException($"'{payload}' is not a number");
         store.Delete("tried");
         var sum = int.Parse(store.Get("sum")?.ToString() ?? "0", CultureInfo.InvariantCulture) + number;
         store.Put("sum", sum.ToString(CultureInfo.InvariantCulture));

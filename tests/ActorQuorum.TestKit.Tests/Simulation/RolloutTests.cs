@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>A command for a processor that one member lacks is refused before it is logged, so that no node must stop.</summary>
+/// <summary>If any member lacks a processor, its commands are rejected before they are logged, so that no node has to stop.</summary>
 [Trait("Row", "CO-2")]
 public sealed class RolloutTests
 {
@@ -79,9 +79,9 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void A_member_with_an_older_build_is_noticed()
+    public void A_member_that_was_rolled_back_to_an_older_build_is_detected()
     {
-        // The older build can only start because a snapshot replaces the commands that it lacks.
+        // The older build can start only because a snapshot covers the commands that it cannot apply.
         var cluster = Cluster(6, options => options with { Snapshot = new() { Entries = 20, TrailingEntries = 5 } });
         var leader = cluster.RunUntilLeader();
         var back = cluster.Nodes.First(node => node != leader);
@@ -112,8 +112,8 @@ public sealed class RolloutTests
         Swap(cluster, late);
         Settle(cluster);
 
-        // The old leader crashes, and waiting commands reach the next one in its first turn. A leader that lacks the processor refuses them
-        // at once.
+        // The old leader crashes, and the pending commands reach the new leader in its first turn. If the new leader itself lacks
+        // the processor, it rejects them immediately.
         cluster.Crash(leader, CrashMode.LoseUnsynced);
         SimulatedRequest[] waiting = [cluster.Enqueue(other, "new", "1"), cluster.Enqueue(late, "new", "1")];
         cluster.RunUntil(() => waiting.All(request => request.IsEnded), "answers");
@@ -137,7 +137,7 @@ public sealed class RolloutTests
     [Theory]
     [InlineData("ProcessorsRequest")]
     [InlineData("ProcessorsReply")]
-    public void Lost_questions_and_answers_are_repeated(string kind)
+    public void Lost_processor_requests_and_replies_are_retried(string kind)
     {
         var cluster = Cluster(7);
         var leader = cluster.RunUntilLeader();
@@ -152,9 +152,9 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void A_member_that_never_answers_counts_as_one_without_processors()
+    public void A_member_that_never_replies_is_treated_as_having_no_processors()
     {
-        // A member with an earlier release ignores the question.
+        // Simulates a member that runs an earlier release and ignores the request.
         var cluster = Cluster(8);
         var leader = cluster.RunUntilLeader();
         var earlier = cluster.Nodes.First(node => node != leader);
@@ -163,7 +163,7 @@ public sealed class RolloutTests
         Settle(cluster);
 
         var before = cluster.Now;
-        Refusal(cluster, leader).ShouldStartWith($"whether {earlier.Name} could apply processor 'new' is not known");
+        Refusal(cluster, leader).ShouldStartWith($"{earlier.Name} did not report whether it has processor 'new'");
         (cluster.Now - before).ShouldBeLessThan(new ElectionOptions().Timeout + s_moment);
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
         cluster.Drop(null);
@@ -172,7 +172,7 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void Another_build_is_noticed_after_a_partition()
+    public void A_build_that_changed_during_a_partition_is_detected()
     {
         var cluster = Cluster(9);
         var leader = cluster.RunUntilLeader();
@@ -195,7 +195,7 @@ public sealed class RolloutTests
         var learner = cluster.Add();
         learner.Builder = Build();
         cluster.RunUntilEnded(cluster.AttachLearners(leader, learner));
-        Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("it is not running yet");
+        Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("the learner is not running yet");
 
         learner.Builder = Build("new");
         cluster.Join(learner);
@@ -214,7 +214,8 @@ public sealed class RolloutTests
         Call(cluster, cluster.Leader!, "newer").Result!.IsSuccess.ShouldBeTrue();
     }
 
-    private static SimulatedCluster Cluster(ulong seed, Func<NodeOptions, NodeOptions>? configure = null) => new(3, seed, configure, build: builder => Add(builder, "new"));
+    private static SimulatedCluster Cluster(ulong seed, Func<NodeOptions, NodeOptions>? configure = null) =>
+        new(3, seed, configure, build: builder => Add(builder, "new"));
 
     /// <summary>Restarts a node with another build that has these additional processors.</summary>
     private static void Swap(SimulatedCluster cluster, SimulatedNode node, params string[] processors)
@@ -239,7 +240,7 @@ public sealed class RolloutTests
         return count;
     }
 
-    /// <summary>Waits until all nodes have applied the same entries and have answered since their start.</summary>
+    /// <summary>Waits until all nodes have applied the same entries and have replied to the leader since they started.</summary>
     private static void Settle(SimulatedCluster cluster)
     {
         cluster.RunUntilConverged();

@@ -29,12 +29,12 @@ public sealed class SimulatedFaultTests
         cluster.RunFor(Second);
         put.IsEnded.ShouldBeFalse("nothing is replicated");
         cluster.Drop(null);
-        cluster.RunUntil(() => put.IsEnded, "the write ends");
+        cluster.RunUntil(() => put.IsEnded, "the write completes");
         put.Error.ShouldBeNull();
     }
 
     [Fact]
-    public void Repeated_messages_are_harmless()
+    public void Duplicated_messages_are_harmless()
     {
         var (cluster, leader, _) = Three(seed: 3);
         cluster.Duplicate(_ => true);
@@ -61,11 +61,11 @@ public sealed class SimulatedFaultTests
         foreach (var node in cluster.Nodes) node.DiskLatency = new DiskLatency(Second * 0.3, Second * 0.5);
         var put = cluster.Put(leader, "a", "slow", timeoutSeconds: 20);
         var get = cluster.Get(leader, "a");
-        cluster.RunUntil(() => get.IsEnded, "the read ends", withinSeconds: 0.5);
+        cluster.RunUntil(() => get.IsEnded, "the read completes", withinSeconds: 0.5);
         get.Value.ShouldBe("1");
         put.IsEnded.ShouldBeFalse();
         var term = leader.Term;
-        cluster.RunUntil(() => put.IsEnded, "the write ends", withinSeconds: 20);
+        cluster.RunUntil(() => put.IsEnded, "the write completes", withinSeconds: 20);
         leader.Term.ShouldBe(term, "no heartbeat was late");
     }
 
@@ -75,25 +75,25 @@ public sealed class SimulatedFaultTests
         var (cluster, leader, follower) = Three(seed: 11);
         leader.DiskLatency = new DiskLatency(Second * 60, Second * 61);
         var stuck = cluster.Put(leader, "a", "stuck", timeoutSeconds: 2);
-        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another leads");
-        cluster.RunUntil(() => stuck.IsEnded, "the write ends");
+        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected");
+        cluster.RunUntil(() => stuck.IsEnded, "the write completes");
         End(cluster, cluster.Put(follower, "b", "2"));
     }
 
     [Fact]
-    public void A_command_whose_entry_was_replaced_is_repeated_at_once()
+    public void A_command_whose_entry_was_overwritten_is_retried_immediately()
     {
         var (cluster, leader, _) = Three(seed: 15);
         cluster.Isolate(leader);
         var put = cluster.Put(leader, "a", "1", timeoutSeconds: 60);
-        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another leads");
+        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected");
         cluster.Heal();
-        cluster.RunUntil(() => put.IsEnded, "the write ends", withinSeconds: 2);
+        cluster.RunUntil(() => put.IsEnded, "the write completes", withinSeconds: 2);
         put.Error.ShouldBeNull(put.Message);
     }
 
     [Fact]
-    public void A_drifting_clock_changes_no_answer()
+    public void Clock_drift_does_not_affect_results()
     {
         var (cluster, leader, follower) = Three(seed: 6);
         leader.ClockDriftPerMillion = 50_000;
@@ -104,7 +104,7 @@ public sealed class SimulatedFaultTests
     }
 
     [Fact]
-    public void A_compare_and_set_finds_what_it_expects_or_changes_nothing()
+    public void A_compare_and_set_changes_a_key_only_if_it_has_the_expected_value()
     {
         var (cluster, leader, _) = Three(seed: 7);
         End(cluster, cluster.CompareAndSet(leader, "a", null, "1"));
@@ -140,12 +140,12 @@ public sealed class SimulatedFaultTests
     }
 
     [Fact]
-    public void A_requested_transfer_takes_one_term()
+    public void A_leadership_transfer_advances_the_term_by_one()
     {
         var (cluster, leader, _) = Three(seed: 12);
         var term = leader.Term;
         cluster.HandOver(leader);
-        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another leads", withinSeconds: 0.2);
+        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected", withinSeconds: 0.2);
         cluster.Leader!.Term.ShouldBe(term + 1);
         leader.IsRunning.ShouldBeTrue();
     }
@@ -157,7 +157,7 @@ public sealed class SimulatedFaultTests
         Write(cluster, leader);
         cluster.RunUntilConverged();
         cluster.Stop(follower);
-        cluster.RunUntil(() => !follower.IsRunning, "it has stopped");
+        cluster.RunUntil(() => !follower.IsRunning, "the follower has stopped");
         follower.Failure.ShouldBeNull();
         cluster.Reached.CleanStops.ShouldBe(1);
         cluster.Restart(follower);
@@ -165,7 +165,7 @@ public sealed class SimulatedFaultTests
     }
 
     [Fact]
-    public void A_node_with_too_little_processor_time_is_slow_but_correct()
+    public void A_CPU_starved_node_is_slow_but_correct()
     {
         var (cluster, leader, follower) = Three(seed: 14);
         var began = cluster.Now;
@@ -201,7 +201,7 @@ public sealed class SimulatedFaultTests
 
     private static void End(SimulatedCluster cluster, SimulatedRequest request)
     {
-        cluster.RunUntil(() => request.IsEnded, "the request ends");
+        cluster.RunUntil(() => request.IsEnded, "the request completes");
         request.Error.ShouldBeNull(request.Message);
     }
 }

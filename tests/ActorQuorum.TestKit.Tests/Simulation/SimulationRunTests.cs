@@ -32,7 +32,7 @@ public sealed class SimulationRunTests
         var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true });
         run.Execute();
         var node = run.Cluster.Nodes[0];
-        node.CompactedRevision.ShouldBeGreaterThan(node.Revision / 4, "the history is compacted again and again");
+        node.CompactedRevision.ShouldBeGreaterThan(node.Revision / 4, "the history is compacted repeatedly");
     }
 
     [Fact]
@@ -41,7 +41,8 @@ public sealed class SimulationRunTests
         var compacted = 0;
         for (var seed = 1UL; seed <= 8; seed++)
         {
-            var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), CompactsItself = true, Snapshots = true });
+            var run = new SimulationRun(
+                new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), CompactsItself = true, Snapshots = true });
             run.Execute();
             if (run.Cluster.Nodes[0].CompactedRevision > 0) compacted++;
         }
@@ -56,7 +57,10 @@ public sealed class SimulationRunTests
         var faults = Nemesis.All.Remove(FaultKind.Solo);
         var reached = new Invariants.CoverageCounts();
         for (var seed = 1UL; seed <= 12; seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Faults = faults, Duration = TimeSpan.FromSeconds(15), Snapshots = true, CompactsItself = true }).Execute().Reached);
+            reached.Add(new SimulationRun(new()
+            {
+                Seed = seed, Faults = faults, Duration = TimeSpan.FromSeconds(15), Snapshots = true, CompactsItself = true,
+            }).Execute().Reached);
         reached.Repairs.ShouldBeGreaterThan(0);
     }
 
@@ -67,7 +71,8 @@ public sealed class SimulationRunTests
     [InlineData(4)]
     [InlineData(7)]
     public void All_guarantees_hold_in_clusters_of_any_size(int nodes) =>
-        new SimulationRun(new() { Seed = 11, Nodes = nodes, Duration = TimeSpan.FromSeconds(10) }).Execute().Reached.Commits.ShouldBeGreaterThan(0);
+        new SimulationRun(new() { Seed = 11, Nodes = nodes, Duration = TimeSpan.FromSeconds(10) })
+            .Execute().Reached.Commits.ShouldBeGreaterThan(0);
 
     [Fact]
     public void Without_faults_almost_all_operations_succeed_under_one_leader()
@@ -79,7 +84,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_trace_during_other_runs()
+    public void The_same_seed_gives_the_same_trace_when_runs_execute_in_parallel()
     {
         ulong Hash(ulong seed) => new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(5) }).Execute().TraceHash;
         var alone = Hash(3);
@@ -98,7 +103,8 @@ public sealed class SimulationRunTests
     public async Task The_same_seed_gives_the_same_trace_in_another_process()
     {
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
-        using var other = Process.Start(new ProcessStartInfo(host, [typeof(TraceProgram).Assembly.Location, "3"]) { RedirectStandardOutput = true })!;
+        using var other = Process.Start(
+            new ProcessStartInfo(host, [typeof(TraceProgram).Assembly.Location, "3"]) { RedirectStandardOutput = true })!;
         var hash = TraceProgram.HashOf(3);
         var printed = await other.StandardOutput.ReadToEndAsync();
         printed.Trim().ShouldBe($"{hash}");
@@ -113,7 +119,8 @@ public sealed class SimulationRunTests
     {
         ulong HashOf(bool isEncoded)
         {
-            var run = new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), Snapshots = true, Changes = true });
+            var run = new SimulationRun(
+                new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), Snapshots = true, Changes = true });
             run.Cluster.Network.EncodesMessages = isEncoded;
             return run.Execute().TraceHash;
         }
@@ -122,7 +129,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
-    public void The_text_of_a_trace_does_not_change_its_hash()
+    public void Writing_a_trace_as_text_does_not_change_its_hash()
     {
         using var text = new StringWriter();
         var options = new SimulationOptions { Seed = 6, Duration = TimeSpan.FromSeconds(2) };
@@ -142,7 +149,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
-    public void Some_seeds_together_reach_all_faults_and_their_effects()
+    public void A_range_of_seeds_covers_all_faults_and_their_effects()
     {
         var reached = new Invariants.CoverageCounts();
         var faults = new HashSet<FaultKind>();

@@ -8,7 +8,8 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 [Trait("Row", "RP-8")]
 public sealed class SnapshotTests
 {
-    private static readonly SnapshotOptions s_often = new() { Entries = 40, TrailingEntries = 10, ChunkSizeBytes = 256, RateBytes = 1 << 20 };
+    private static readonly SnapshotOptions s_often =
+        new() { Entries = 40, TrailingEntries = 10, ChunkSizeBytes = 256, RateBytes = 1 << 20 };
 
     [Fact]
     public void Each_node_takes_snapshots_and_compacts_its_log()
@@ -81,8 +82,8 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// Heartbeats and snapshots share a connection of 100 Mbit/s. A chunk that takes longer than an election timeout proves that the
-    /// simulator models this.
+    /// Heartbeats and snapshots share a 100 Mbit/s connection. The second case shows that the simulator models this: its chunk
+    /// takes longer to send than an election timeout.
     /// </summary>
     [Theory]
     [InlineData(64 << 10, true)]
@@ -96,8 +97,9 @@ public sealed class SnapshotTests
         cluster.Isolate(away);
         Fill(cluster, 100, "meanwhile", away, valueBytes: 100_000);
         cluster.Heal();
-        cluster.RunUntil(() => away.Role == Role.Follower, "it has a leader");
-        cluster.RunUntil(() => away.Role != Role.Follower || cluster.Reached.Installs > 0, "it has the snapshot, or lost its leader", 60);
+        cluster.RunUntil(() => away.Role == Role.Follower, "the node has a leader");
+        cluster.RunUntil(
+            () => away.Role != Role.Follower || cluster.Reached.Installs > 0, "the snapshot arrives or the leader is lost", 60);
 
         (away.Role == Role.Follower).ShouldBe(isLeaderHeard);
     }
@@ -121,7 +123,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_that_the_disk_read_wrongly_is_refused_and_requested_again()
+    public void A_snapshot_that_the_sender_misread_is_rejected_and_requested_again()
     {
         var cluster = Cluster(seed: 12);
         Fill(cluster, 10);
@@ -130,7 +132,7 @@ public sealed class SnapshotTests
         Fill(cluster, 300, "meanwhile", away);
         cluster.Heal();
         cluster.Network.MisreadPerThousand = 1000;
-        cluster.RunUntil(() => cluster.Reached.ChunksMisread > 100, "everything was read wrongly", 60);
+        cluster.RunUntil(() => cluster.Reached.ChunksMisread > 100, "many chunks were misread", 60);
         cluster.RunFor(TimeSpan.FromSeconds(5));
         cluster.Reached.Installs.ShouldBe(0);
 
@@ -145,7 +147,8 @@ public sealed class SnapshotTests
     {
         var reached = new CoverageCounts();
         for (ulong seed = 300; seed < 350 && !IsAllReached(); seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true }).Execute().Reached);
+            reached.Add(new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true })
+                .Execute().Reached);
         reached.SnapshotsCut.ShouldBeGreaterThan(0);
         reached.ChunksDamaged.ShouldBeGreaterThan(0);
         reached.ChunksMisread.ShouldBeGreaterThan(0);
@@ -155,7 +158,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_receiver_that_crashes_continues_its_transfer()
+    public void A_transfer_resumes_after_the_receiver_crashes()
     {
         var cluster = Cluster(seed: 6, rateBytes: 30_000);
         Fill(cluster, 10);
@@ -167,7 +170,7 @@ public sealed class SnapshotTests
         cluster.Crash(away, CrashMode.ProcessOnly);
         var had = PartBytes(away);
         cluster.Restart(away);
-        cluster.RunUntil(() => PartBytes(away) > had, "it goes on", 20);
+        cluster.RunUntil(() => PartBytes(away) > had, "the transfer resumes", 20);
         cluster.RunUntilConverged(60);
 
         cluster.Reached.Installs.ShouldBe(1);
@@ -186,12 +189,12 @@ public sealed class SnapshotTests
         cluster.RunUntil(() => PartBytes(away) > 30_000, "a part has arrived", 60);
         var former = cluster.Leader!;
         cluster.HandOver(former);
-        cluster.RunUntil(() => cluster.Leader is { } leader && leader != former, "another leads", 20);
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != former, "a new leader is elected", 20);
         var late = 0;
         cluster.RunFor(TimeSpan.FromMilliseconds(100));
         cluster.Drop(message =>
         {
-            // The receiver answers each message of a sender.
+            // The receiver replies to every snapshot message, so a reply means that the old leader is still sending.
             if (message is { Kind: "SnapshotProgress" } && message.To == former.Name) late++;
             return false;
         });
@@ -222,7 +225,7 @@ public sealed class SnapshotTests
         cluster.RunFor(TimeSpan.FromSeconds(20));
 
         answers.ShouldBeGreaterThan(1, "the acknowledgement was lost");
-        late.ShouldBe(0, "each offer would be answered");
+        late.ShouldBe(0, "a repeated offer would have caused a reply");
         cluster.Reached.Installs.ShouldBe(1);
     }
 
@@ -236,7 +239,7 @@ public sealed class SnapshotTests
         cluster.Wipe(lost);
         cluster.Restart(lost);
         cluster.RunUntilConverged(30);
-        cluster.RunUntil(() => lost.CanVote, "it can vote again", 20);
+        cluster.RunUntil(() => lost.CanVote, "the node can vote again", 20);
 
         lost.LogBaseIndex.ShouldBeGreaterThan(100);
         lost.Digest.ShouldBe(cluster.Leader!.Digest);
@@ -282,7 +285,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_that_differs_from_the_log_is_found()
+    public void A_snapshot_that_differs_from_the_log_is_detected()
     {
         var cluster = Cluster(seed: 9);
         Fill(cluster, 30);
@@ -304,7 +307,7 @@ public sealed class SnapshotTests
         return cluster;
     }
 
-    /// <summary>The rate of transfers is limited, so snapshots are rare.</summary>
+    /// <summary>Writes until the leader has compacted entries that the node still needs. The rate limit makes this slow.</summary>
     private static void FillUntilGone(SimulatedCluster cluster, SimulatedNode away)
     {
         for (var i = 0; i == 0 || cluster.Leader!.LogBaseIndex <= 250; i++)
@@ -330,5 +333,7 @@ public sealed class SnapshotTests
     }
 
     private static long PartBytes(SimulatedNode node) =>
-        node.Disk.FilesUnder(Path.Combine("data", "snapshots")).Where(file => file.Path.EndsWith(".part", StringComparison.Ordinal)).Sum(file => (long)file.Length);
+        node.Disk.FilesUnder(Path.Combine("data", "snapshots"))
+            .Where(file => file.Path.EndsWith(".part", StringComparison.Ordinal))
+            .Sum(file => (long)file.Length);
 }

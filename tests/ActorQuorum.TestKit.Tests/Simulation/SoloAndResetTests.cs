@@ -15,7 +15,7 @@ public sealed class SoloAndResetTests
     [InlineData(1, false)]
     [InlineData(2, true)]
     [InlineData(3, true)]
-    public void A_solo_node_leads_in_a_higher_term_with_all_its_data(ulong seed, bool snapshots)
+    public void A_solo_node_becomes_leader_in_a_higher_term_with_all_its_data(ulong seed, bool snapshots)
     {
         var (cluster, node) = StoppedOne(seed, snapshots);
         var alone = cluster.MakeSolo(node.Node);
@@ -32,7 +32,7 @@ public sealed class SoloAndResetTests
         read.Value.ShouldBe("9");
     }
 
-    /// <summary>The command that changes the disk has no processors, unlike the node.</summary>
+    /// <summary>The offline solo command must work without the node's processors.</summary>
     [Fact]
     [Trait("Row", "CO-2")]
     public void A_node_with_commands_for_processors_can_go_solo()
@@ -68,7 +68,7 @@ public sealed class SoloAndResetTests
         var leader = cluster.RunUntilLeader();
         cluster.Isolate(leader);
         cluster.Put(leader, "nobody else's", "1");
-        cluster.RunUntil(() => leader.Core.Log.DurableIndex > leader.CommitIndex, "only the old leader has it");
+        cluster.RunUntil(() => leader.Core.Log.DurableIndex > leader.CommitIndex, "only the old leader has the entry");
         cluster.Crash(leader);
         cluster.Heal();
         var alone = cluster.MakeSolo(leader);
@@ -117,7 +117,7 @@ public sealed class SoloAndResetTests
         var (cluster, node) = StoppedOne(seed: 4, snapshots: true);
         var alone = cluster.MakeSolo(node.Node);
         cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "it leads alone");
+        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
         Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
         var leader = cluster.RunUntilLeader();
         for (var i = 0; i < 20; i++) Acknowledged(cluster, cluster.Put(leader, $"b{i}", $"{i}"));
@@ -148,14 +148,14 @@ public sealed class SoloAndResetTests
         cluster.Restart(other);
         back.Incarnation.ShouldNotBe(before);
 
-        // A normal member and a reset one are not a majority of three.
+        // The reset member cannot vote, so the two running members are not a majority.
         cluster.RunFor(TimeSpan.FromSeconds(5));
         cluster.Leader.ShouldBeNull();
         back.CanVote.ShouldBeFalse();
         back.LogTerms.ShouldBeEmpty();
 
         cluster.Restart(cluster.Nodes.Single(candidate => !candidate.IsRunning));
-        cluster.RunUntil(() => back.IsRunning && back.CanVote, "it is bound");
+        cluster.RunUntil(() => back.IsRunning && back.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
         back.Content.ShouldBe(node.Content, ignoreOrder: true);
         cluster.Crash(other);
@@ -168,13 +168,13 @@ public sealed class SoloAndResetTests
         var (cluster, node) = StoppedOne(seed: 7, snapshots: true);
         var alone = cluster.MakeSolo(node.Node);
         cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "it leads alone");
+        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
         Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
         cluster.Crash(alone);
         var back = cluster.Reset(alone);
         back.ShouldBeSameAs(node.Node);
         cluster.Restart(back);
-        cluster.RunUntil(() => back.CanVote, "it is bound");
+        cluster.RunUntil(() => back.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
 
         back.ClusterId.ShouldBe(cluster.Leader!.ClusterId);
@@ -191,14 +191,14 @@ public sealed class SoloAndResetTests
     }
 
     [Fact]
-    public void A_reset_founder_does_not_found_a_cluster()
+    public void A_reset_founder_does_not_form_a_new_cluster()
     {
         var (cluster, newcomers) = Grown(seed: 10);
         var founder = cluster["n1"];
         cluster.Crash(founder);
         cluster.Reset(founder);
         cluster.Restart(founder);
-        cluster.RunUntil(() => founder.CanVote, "the cluster that it founded has accepted it");
+        cluster.RunUntil(() => founder.CanVote, "the existing cluster has accepted the founder");
         cluster.RunUntilConverged();
         founder.Content.ShouldBe(newcomers[0].Content, ignoreOrder: true);
     }
@@ -211,23 +211,23 @@ public sealed class SoloAndResetTests
         cluster.Crash(joined);
         var alone = cluster.MakeSolo(joined);
         cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "it leads alone");
+        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
         Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
         cluster.Crash(alone);
         cluster.Restart(cluster.Reset(alone));
-        cluster.RunUntil(() => joined.CanVote, "it is bound");
+        cluster.RunUntil(() => joined.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
         joined.Content.ShouldBe(newcomers[1].Content, ignoreOrder: true);
         joined.Content.Keys.ShouldNotContain("mine");
     }
 
     [Fact]
-    public void The_same_command_in_two_clusters_is_found()
+    public void The_same_command_in_two_clusters_is_detected()
     {
         var (cluster, node) = StoppedOne(seed: 9, snapshots: false);
         var alone = cluster.MakeSolo(node.Node);
         cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "it leads alone");
+        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
         while (cluster.RunUntilLeader() is { } leader && leader.Term < alone.Term)
         {
             var term = leader.Term;
@@ -259,7 +259,8 @@ public sealed class SoloAndResetTests
     {
         var run = new SimulationRun(new()
         {
-            Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15), Snapshots = seed % 4 < 2, Changes = seed % 2 == 0,
+            Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15),
+            Snapshots = seed % 4 < 2, Changes = seed % 2 == 0,
             Faults = [FaultKind.Solo, FaultKind.Reset, FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.FullDisk],
         });
         run.Execute();
@@ -271,17 +272,22 @@ public sealed class SoloAndResetTests
     {
         var reached = new CoverageCounts();
         for (ulong seed = 100; seed < 106; seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [FaultKind.Solo, FaultKind.Reset], Snapshots = true }).Execute().Reached);
+            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [FaultKind.Solo, FaultKind.Reset], Snapshots = true })
+                .Execute().Reached);
         reached.Solos.ShouldBeGreaterThan(3);
         reached.Resets.ShouldBeGreaterThan(reached.Solos);
         reached.AnsweredAlone.ShouldBeGreaterThan(100);
     }
+
     private static void RunUntilAlone(SimulatedCluster cluster, SimulatedNode alone) =>
-        cluster.RunUntil(() => alone.Role == Role.Leader && alone.AppliedIndex == alone.Core.Log.LastIndex, "it leads alone, and has applied all entries");
+        cluster.RunUntil(
+            () => alone.Role == Role.Leader && alone.AppliedIndex == alone.Core.Log.LastIndex,
+            "the solo node is the leader, and has applied all entries");
 
     private static (SimulatedCluster Cluster, Stopped Node) StoppedOne(ulong seed, bool snapshots)
     {
-        var cluster = new SimulatedCluster(3, seed, options => snapshots ? options with { Snapshot = new() { Entries = 10, TrailingEntries = 2 } } : options);
+        var cluster = new SimulatedCluster(
+            3, seed, options => snapshots ? options with { Snapshot = new() { Entries = 10, TrailingEntries = 2 } } : options);
         var leader = cluster.RunUntilLeader();
         for (var i = 0; i < 30; i++) Acknowledged(cluster, cluster.Put(leader, $"a{i}", $"{i}"));
         cluster.RunUntilConverged();

@@ -3,7 +3,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 public sealed class TimeTests
 {
     [Fact]
-    public void Endless_work_at_one_moment_is_a_violation()
+    public void Endless_steps_without_time_advancing_are_a_violation()
     {
         var simulation = new TestKit.Processes.Simulation(seed: 1);
         simulation.After(TimeSpan.FromSeconds(3), Again);
@@ -15,7 +15,7 @@ public sealed class TimeTests
     }
 
     [Fact]
-    public void Much_work_at_many_moments_is_allowed()
+    public void Any_number_of_steps_is_allowed_while_time_advances()
     {
         var simulation = new TestKit.Processes.Simulation(seed: 1);
         simulation.After(TimeSpan.FromTicks(1), Again);

@@ -9,5 +9,6 @@ internal static class TraceProgram
 
     /// <summary>Runs a seed with all faults and changes.</summary>
     public static ulong HashOf(ulong seed) =>
-        new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10), Compacts = true, Snapshots = true, Changes = true }).Execute().TraceHash;
+        new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10), Compacts = true, Snapshots = true, Changes = true })
+            .Execute().TraceHash;
 }

@@ -5,16 +5,12 @@ using ActorQuorum.TestKit.Invariants.Replication;
 
 namespace ActorQuorum.TestKit.Invariants.Clients;
 
-/// <summary>A change that a watch must deliver.</summary>
-/// <param name="Revision">Its revision.</param>
-/// <param name="Key">The key.</param>
-/// <param name="Value">The new value, or null if the key was deleted.</param>
-/// <param name="Previous">The value before, or null.</param>
+/// <summary>A change that a watch must deliver. <c>Value</c> is null for a deletion, and <c>Previous</c> for a new key.</summary>
 internal sealed record CommittedChange(long Revision, string Key, string? Value, string? Previous);
 
 /// <summary>
-/// The changes of the committed entries. They come from comparing the content of a store before and after each entry, because watches read
-/// the store's history.
+/// The changes made by the committed entries. They are computed by comparing a store's content before and after each entry, so
+/// that they are independent of the store's history, which is what watches read.
 /// </summary>
 internal sealed class CommittedChanges(CommittedIsDurable committed)
 {
@@ -24,7 +20,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
     private SortedDictionary<string, (long Revision, string Value)> _content = new(StringComparer.Ordinal);
     private int _applied;
 
-    /// <summary>All changes so far, in the order of revisions and keys.</summary>
+    /// <summary>All changes so far, ordered by revision and then by key.</summary>
     public IReadOnlyList<CommittedChange> All
     {
         get
@@ -40,7 +36,8 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
         if (entry.Kind == EntryKind.Command) _store.Apply(entry.Index, entry.Payload);
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
-        foreach (var slot in ((KeyValueView)_store.View).Index.Scan(s_all)) content.Add(TextOf(slot.Key), (slot.Newest.ModRevision, TextOf(slot.Newest.Value.Span)));
+        foreach (var slot in ((KeyValueView)_store.View).Index.Scan(s_all))
+            content.Add(TextOf(slot.Key), (slot.Newest.ModRevision, TextOf(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
             var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));

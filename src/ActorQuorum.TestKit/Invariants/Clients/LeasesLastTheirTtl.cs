@@ -8,12 +8,11 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Invariants.Clients;
 
 /// <summary>
-/// A lease does not expire before its time to live has passed since the last successful keep-alive was sent. Clocks can run too fast by
-/// <see cref="MaxDriftPerMillion"/>.
+/// A lease does not expire until its TTL has elapsed since the last successful keep-alive was sent. The check allows for clocks
+/// that run fast by up to <see cref="MaxDriftPerMillion"/>.
 /// </summary>
 internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulation simulation, CoverageCounts reached) : ClusterInvariant
 {
-    /// <summary>The largest speed error of a clock.</summary>
     public const long MaxDriftPerMillion = 50_000;
 
     private const long Million = 1_000_000;
@@ -21,11 +20,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
     private readonly Dictionary<long, TimeSpan> _expiredAt = [];
     private int _seen = committed.Entries.Count;
 
-    /// <summary>Records that a client has renewed a lease.</summary>
-    /// <param name="id">The lease.</param>
-    /// <param name="sentAt">When the client sent the request.</param>
-    /// <param name="ttlSeconds">The time to live in the answer.</param>
-    /// <returns>How long the client can rely on the lease.</returns>
+    /// <summary>Records a renewal and returns the time until which the client can rely on the lease.</summary>
     public TimeSpan Renewed(long id, TimeSpan sentAt, long ttlSeconds)
     {
         var until = sentAt + (TimeSpan.FromSeconds(ttlSeconds) * Million / (Million + MaxDriftPerMillion));
@@ -50,7 +45,11 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
         }
     }
 
-    private void Check(long id, TimeSpan expiredAt) => Require(
-        expiredAt >= _lastsUntil.GetValueOrDefault(id),
-        $"lease {id} expired at {expiredAt.TotalSeconds:F3} s, but a client can rely on it until {_lastsUntil.GetValueOrDefault(id).TotalSeconds:F3} s");
+    private void Check(long id, TimeSpan expiredAt)
+    {
+        var until = _lastsUntil.GetValueOrDefault(id);
+        Require(
+            expiredAt >= until,
+            $"lease {id} expired at {expiredAt.TotalSeconds:F3} s, but a client can rely on it until {until.TotalSeconds:F3} s");
+    }
 }

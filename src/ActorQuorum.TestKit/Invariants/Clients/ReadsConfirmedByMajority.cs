@@ -47,8 +47,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     public override void Crashed(SimulatedNode node) => _leaderships.Remove(node.Number);
 
     /// <summary>
-    /// Checks both configurations if the configuration changed in this turn, because the reads may have been confirmed before or after the
-    /// change.
+    /// Accepts a majority of either the old or the new configuration if it changed in this turn, because the read may have been
+    /// confirmed before or after the change.
     /// </summary>
     private void Check(SimulatedNode node, Leadership leadership, long round)
     {
@@ -62,7 +62,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     }
 
     /// <summary>
-    /// Returns the state of a leadership. A leader can confirm reads and step down in the same turn. These reads belong to the old term.
+    /// Returns the tracked state of a node's leadership. A leader can confirm reads and step down in the same turn, and
+    /// <paramref name="keepsTerm"/> attributes those reads to the old term.
     /// </summary>
     private Leadership LeadershipOf(SimulatedNode node, bool keepsTerm = false)
     {
@@ -84,7 +85,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         public Dictionary<long, long> Reads { get; } = [];
 
         /// <summary>
-        /// Notes an answer. A member can answer a round before it is proven, because the entry that binds it is committed without its vote.
+        /// Records a reply. A member may reply to a round before it can vote, because the entry that binds it to its data
+        /// directory is committed without its acknowledgement.
         /// </summary>
         public void Answered(RaftMessage reply, bool canVote, long round)
         {

@@ -11,18 +11,27 @@ internal sealed class DurableBeforeAcknowledged : ClusterInvariant
     public override void Sent(SimulatedNode node, RaftMessage message)
     {
         var disk = node.RecordedLog!;
-        Require(message.Term <= disk.State.Term, $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
+        Require(
+            message.Term <= disk.State.Term,
+            $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
         switch (message)
         {
-            // An answer of an older term was written together with later changes. The vote in the newer term took it into account.
+            // Replies from an older term are not checked. Their entries were written in one batch with later changes, and the
+            // vote in the newer term took them into account.
             case AppendEntriesReply { IsSuccess: true } reply when reply.Term == disk.State.Term:
-                Require(reply.MatchIndex <= node.DurableIndex, $"{node.Name} acknowledges {reply.MatchIndex}, but its disk ends at entry {node.DurableIndex}");
+                Require(
+                    reply.MatchIndex <= node.DurableIndex,
+                    $"{node.Name} acknowledges {reply.MatchIndex}, but its disk ends at entry {node.DurableIndex}");
                 break;
             case RequestVoteReply { IsGranted: true, IsPreVote: false } reply when reply.Term == disk.State.Term:
-                Require(disk.State.Vote == reply.To, $"{node.Name} votes for {reply.To} in term {reply.Term}, but the vote on its disk is for {disk.State.Vote}");
+                Require(
+                    disk.State.Vote == reply.To,
+                    $"{node.Name} votes for {reply.To} in term {reply.Term}, but the vote on its disk is for {disk.State.Vote}");
                 break;
             case RequestVote { IsPreVote: false } request when request.Term == disk.State.Term:
-                Require(disk.State.Vote == node.Id, $"{node.Name} asks for votes in term {request.Term}, but the vote on its disk is for {disk.State.Vote}");
+                Require(
+                    disk.State.Vote == node.Id,
+                    $"{node.Name} asks for votes in term {request.Term}, but the vote on its disk is for {disk.State.Vote}");
                 break;
         }
     }

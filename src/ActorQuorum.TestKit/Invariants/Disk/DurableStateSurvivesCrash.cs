@@ -21,7 +21,9 @@ internal sealed class DurableStateSurvivesCrash : ClusterInvariant
         var last = before.CertainIndex;
         var lastFound = found.Base.Index + found.Entries.Count;
         Require(lastFound >= last, $"{node.Name} made {last} entries durable, but starts with {lastFound}");
-        Require(found.Snapshot.Index >= found.Base.Index, $"{node.Name} starts with a log after entry {found.Base.Index}, but its snapshot ends at {found.Snapshot.Index}");
+        Require(
+            found.Snapshot.Index >= found.Base.Index,
+            $"{node.Name} starts with a log after entry {found.Base.Index}, but its snapshot ends at {found.Snapshot.Index}");
         for (var index = found.Base.Index + 1; index <= last; index++)
         {
             var term = found.Entries[(int)(index - found.Base.Index - 1)].Term;

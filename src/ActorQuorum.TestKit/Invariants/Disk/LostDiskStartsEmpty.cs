@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Disk;
 
 /// <summary>
-/// A node whose disk was lost or reset starts like a new node: no term, vote or entries, and a later incarnation, which the cluster can
-/// recognize. Any old vote or acknowledgement would be wrong.
+/// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation,
+/// which tells the cluster that its earlier votes and acknowledgements no longer hold.
 /// </summary>
 internal sealed class LostDiskStartsEmpty : ClusterInvariant
 {
@@ -16,10 +16,12 @@ internal sealed class LostDiskStartsEmpty : ClusterInvariant
     public override void Started(SimulatedNode node, DurableState found)
     {
         if (!_lost.Remove(node.Number, out var before)) return;
-        Require(node.Incarnation > before, $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
+        Require(
+            node.Incarnation > before,
+            $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
         var (state, last) = (found.State, Math.Max(found.Snapshot.Index, found.Base.Index + found.Entries.Count));
         Require(
             state.Term == 0 && state.Vote.IsNone && !state.Proven && last == 0,
-            $"{node.Name} lost its disk, but starts with term {state.Term}, a vote for {state.Vote}, proven {state.Proven} and {last} entries");
+            $"{node.Name} lost its disk, but starts with term {state.Term}, vote {state.Vote}, proven {state.Proven} and {last} entries");
     }
 }

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Elections;
 
 /// <summary>
-/// Dissertation §9.6: a leader grants no pre-vote, and neither does a node that has heard its leader within an election timeout. Otherwise
-/// a node with a bad connection could depose a healthy leader again and again.
+/// Dissertation §9.6: a leader never grants a pre-vote, and neither does a node that has heard from its leader within an election
+/// timeout. Otherwise a node with a bad connection could repeatedly depose a healthy leader.
 /// </summary>
 internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 {
@@ -35,7 +35,7 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
         var granted = effects.Messages.Count(IsGrant) + (effects.Persist?.OnceDurable.Count(IsGrant) ?? 0);
         Require(
             granted <= _grantable.GetValueOrDefault(node.Number),
-            $"{node.Name} grants a pre-vote in term {node.Core.Term} although it hears its leader {node.Core.Leader}");
+            $"{node.Name} grants a pre-vote in term {node.Core.Term} although it recently heard from its leader {node.Core.Leader}");
         _grantable.Remove(node.Number);
     }
 

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Elections;
 
 /// <summary>
-/// Raft §5.2: a leader got the votes of a majority in its term. Its own vote counts when it is durable. In a joint configuration it needs a
-/// majority of both (§6).
+/// Raft §5.2: a leader has received the votes of a majority in its term. Its own vote counts only once it is durable. In a joint
+/// configuration, it needs a majority of both the old and the new voters (§6).
 /// </summary>
 internal sealed class ElectedByMajority(CoverageCounts reached) : ClusterInvariant
 {
@@ -25,7 +25,9 @@ internal sealed class ElectedByMajority(CoverageCounts reached) : ClusterInvaria
         if (disk.Term == term && disk.Vote == node.Id) voters.Add(node.Id);
         var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
         if (membership.IsJoint) reached.JointElections++;
-        Require(Majority.Of(membership, voters.Contains), $"{node.Name} leads term {term} with only {voters.Count} votes of {Majority.Text(membership)}");
+        Require(
+            Majority.Of(membership, voters.Contains),
+            $"{node.Name} leads term {term} with only {voters.Count} votes of {Majority.Text(membership)}");
     }
 
     private SortedSet<MemberId> VotersOf(long term, MemberId candidate)

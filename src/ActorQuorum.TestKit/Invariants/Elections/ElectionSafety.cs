@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Invariants.Elections;
 
-/// <summary>Election safety (Raft figure 3): there is at most one leader per term, at any time.</summary>
+/// <summary>Election safety (Raft figure 3): there is at most one leader per term.</summary>
 internal sealed class ElectionSafety : ClusterInvariant
 {
     private readonly SortedDictionary<long, string> _leaders = [];

@@ -4,13 +4,14 @@ using ActorQuorum.TestKit.Invariants.Replication;
 
 namespace ActorQuorum.TestKit.Invariants.Members;
 
-/// <summary>The committed entries of a cluster.</summary>
-/// <param name="Committed">All committed entries, including those from before its start.</param>
-/// <param name="Begins">The number of entries from before its start; unlimited for the original cluster.</param>
+/// <summary>
+/// A cluster's committed entries. The first <paramref name="Begins"/> of them were inherited when its node went solo. For the
+/// original cluster, that value is <see cref="int.MaxValue"/>.
+/// </summary>
 internal sealed record Decisions(CommittedIsDurable Committed, int Begins = int.MaxValue);
 
 /// <summary>
-/// Entries of one cluster never reach another. After a node left its cluster to run alone, the two logs never have the same command at the
+/// Entries of one cluster never reach another. After a node has gone solo, the two logs never have the same command at the
 /// same index. The network checks separately that no messages pass between the clusters.
 /// </summary>
 internal sealed class ClustersStaySeparate(IReadOnlyList<Decisions> all, Decisions own) : ClusterInvariant
@@ -24,7 +25,9 @@ internal sealed class ClustersStaySeparate(IReadOnlyList<Decisions> all, Decisio
             var entry = own.Committed.Entries[_looked].Entry;
             if (entry.Kind != EntryKind.Command) continue;
             foreach (var other in all)
-                Require(other == own || !HasDecided(other, entry), $"{node.Name} commits entry {entry.Index} of term {entry.Term}, which another cluster decided");
+                Require(
+                    other == own || !HasDecided(other, entry),
+                    $"{node.Name} commits entry {entry.Index} of term {entry.Term}, which another cluster decided");
         }
     }
 

@@ -6,8 +6,8 @@ using ActorQuorum.TestKit.Invariants.Replication;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// Raft §6: two successive committed configurations can never make separate decisions. The voters change only through a joint
-/// configuration. A member is first added without a vote, and is bound to its data directory before it gets one.
+/// Raft §6: two successive committed configurations can never have disjoint majorities. The voters change only through a joint
+/// configuration. A member is first added as a learner, and is bound to its data directory before it becomes a voter.
 /// </summary>
 internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, CoverageCounts reached) : ClusterInvariant
 {
@@ -31,7 +31,9 @@ internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, Covera
     {
         var isEntered = next.IsJoint && !last.IsJoint && Same(next.Outgoing, last.Voters);
         var isSame = !next.IsJoint && Same(next.Voters, last.Voters);
-        Require(isEntered || isSame, $"the configuration at {index} ({Majority.Text(next)}) follows one of {Majority.Text(last)}, so the two could make separate decisions");
+        Require(
+            isEntered || isSame,
+            $"the configuration at {index} ({Majority.Text(next)}) follows ({Majority.Text(last)}) without a joint step");
         foreach (var member in next.Members)
         {
             if (member.IsLearner || last.Find(member.Id) is { IsLearner: false }) continue;
@@ -40,5 +42,6 @@ internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, Covera
         }
     }
 
-    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) => some.Select(member => member.Id).SequenceEqual(others.Select(member => member.Id));
+    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) =>
+        some.Select(member => member.Id).SequenceEqual(others.Select(member => member.Id));
 }

@@ -23,7 +23,8 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
             Require(
                 log[index].Kind == EntryKind.Configuration && log[index].Payload.Span.SequenceEqual(core.Membership.Encode()),
                 $"{node.Name} uses a configuration at {index} ({Majority.Text(core.Membership)}) that is not in its log");
-        for (var later = Math.Max(index, now.Generation == last.Generation ? last.LastIndex : log.BaseIndex) + 1; later <= log.LastIndex; later++)
+        var checkedIndex = now.Generation == last.Generation ? last.LastIndex : log.BaseIndex;
+        for (var later = Math.Max(index, checkedIndex) + 1; later <= log.LastIndex; later++)
             Require(
                 later <= log.BaseIndex || log[later].Kind != EntryKind.Configuration,
                 $"{node.Name} uses the configuration at {index}, but its log has a later one at {later}");

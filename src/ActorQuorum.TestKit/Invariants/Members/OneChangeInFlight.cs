@@ -18,7 +18,9 @@ internal sealed class OneChangeInFlight(CoverageCounts reached) : ClusterInvaria
         if (!hasLed || core.MembershipIndex == last) return;
         reached.Changes++;
         if (last == 0) return;
-        Require(last <= core.CommitIndex, $"{node.Name} changes the members at {core.MembershipIndex}, but the last change at {last} is not committed");
+        Require(
+            last <= core.CommitIndex,
+            $"{node.Name} changes the members at {core.MembershipIndex}, but the last change at {last} is not committed");
         Require(
             core.Log.TermAt(core.CommitIndex) == core.Term,
             $"{node.Name} changes the members at {core.MembershipIndex} in term {core.Term}, but has not committed an entry of that term");

@@ -7,14 +7,15 @@ using ActorQuorum.TestKit.Invariants.Replication;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// A node that leaves its cluster to run alone keeps all entries that were durable, so it keeps all that it acknowledged or applied. Its
-/// cluster id is new, and its term is higher than all that it knew.
+/// A node that goes solo keeps all its durable entries, and therefore everything that it acknowledged or applied. It gets a new
+/// cluster id and a term higher than any that it has seen.
 /// </summary>
-/// <param name="kept">The record of what was written to its disk.</param>
-/// <param name="snapshot">Its newest snapshot at that time.</param>
+/// <param name="kept">The record of what was written to the node's log before it went solo.</param>
+/// <param name="snapshot">The node's newest snapshot at that time.</param>
 /// <param name="clusters">The ids of all earlier clusters.</param>
 /// <param name="committed">The entries that it starts with. All of them count as committed.</param>
-internal sealed class SoloKeepsDurableEntries(RecordedLog kept, SnapshotMetadata snapshot, IReadOnlyCollection<ulong> clusters, CommittedIsDurable committed)
+internal sealed class SoloKeepsDurableEntries(
+    RecordedLog kept, SnapshotMetadata snapshot, IReadOnlyCollection<ulong> clusters, CommittedIsDurable committed)
     : ClusterInvariant
 {
     private readonly int _begins = committed.Entries.Count;
@@ -24,7 +25,9 @@ internal sealed class SoloKeepsDurableEntries(RecordedLog kept, SnapshotMetadata
     {
         if (_hasBegun) return;
         _hasBegun = true;
-        Require(!clusters.Contains(node.ClusterId), $"{node.Name} went solo with the cluster id {node.ClusterId:x16}, which another cluster has");
+        Require(
+            !clusters.Contains(node.ClusterId),
+            $"{node.Name} went solo with the cluster id {node.ClusterId:x16}, which another cluster has");
         Require(found.State.Term > kept.State.Term, $"{node.Name} knew term {kept.State.Term} but went solo with term {found.State.Term}");
 
         // A snapshot that was being installed has replaced a conflicting log.

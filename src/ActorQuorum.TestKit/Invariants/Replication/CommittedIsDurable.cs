@@ -5,11 +5,12 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// A newly committed entry is durable on the disks of a majority, or of both majorities in a joint configuration. This uses the simulator's
-/// own record of the disks. A lost disk counts until its node is proven again, because its acknowledgement may have been sent before, and
-/// the node cannot vote until then.
+/// A newly committed entry is durable on a majority of disks, or on both majorities in a joint configuration. The check uses the
+/// simulator's own record of the disks. A lost disk still counts until its node can vote again, because the node may have
+/// acknowledged the entry before it lost the disk.
 /// </summary>
-internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)> history) : ClusterInvariant
+internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)> history)
+    : ClusterInvariant
 {
     private readonly List<(Entry Entry, long InTerm)> _committed = [.. history];
     private readonly SortedDictionary<int, RecordedLog> _lost = [];
@@ -27,14 +28,15 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
             var entry = node.Core.Log[_committed.Count + 1];
             SortedSet<MemberId> holders = [.. nodes.Where(other => Holds(other, entry)).Select(other => other.Id)];
 
-            // Use the configuration before this step, because this commit may have caused the next one.
+            // Use the configuration from before this step, because this commit may have made the leader append a new configuration.
             var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
 
-            // If it did, the entries after it need a majority only there.
-            if (membership.IsJoint && ReferenceEquals(membership, node.Core.MembershipAt(_committed.Count))) membership = node.Core.Membership;
+            // Once a joint configuration is committed, later entries need a majority of only the new configuration.
+            if (membership.IsJoint && ReferenceEquals(membership, node.Core.MembershipAt(_committed.Count)))
+                membership = node.Core.Membership;
             Require(
                 Majority.Of(membership, holders.Contains),
-                $"{node.Name} commits entry {entry.Index} of term {entry.Term}, which is durable on {holders.Count} disks, which is not a majority of {Majority.Text(membership)}");
+                $"{node.Name} commits entry {entry.Index} with {holders.Count} copies, not a majority of {Majority.Text(membership)}");
             _committed.Add((entry, node.Core.Term));
         }
     }

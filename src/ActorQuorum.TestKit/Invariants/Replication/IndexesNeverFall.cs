@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// The term, the commit index and the applied index never fall. A restart resets the last two, and a lost disk resets all three.
+/// The term, the commit index and the applied index never decrease. A restart resets the last two, and a lost disk resets all three.
 /// </summary>
 internal sealed class IndexesNeverFall : ClusterInvariant
 {
@@ -15,7 +15,9 @@ internal sealed class IndexesNeverFall : ClusterInvariant
         var term = Math.Max(before.Term, _terms.GetValueOrDefault(node.Number));
         Require(core.Term >= term, $"{node.Name} falls from term {term} to {core.Term}");
         Require(core.CommitIndex >= before.CommitIndex, $"{node.Name} falls from commit index {before.CommitIndex} to {core.CommitIndex}");
-        Require(core.AppliedIndex >= before.AppliedIndex, $"{node.Name} falls from applied index {before.AppliedIndex} to {core.AppliedIndex}");
+        Require(
+            core.AppliedIndex >= before.AppliedIndex,
+            $"{node.Name} falls from applied index {before.AppliedIndex} to {core.AppliedIndex}");
     }
 
     public override void Crashed(SimulatedNode node)

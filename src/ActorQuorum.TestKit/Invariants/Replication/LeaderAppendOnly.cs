@@ -11,6 +11,6 @@ internal sealed class LeaderAppendOnly : ClusterInvariant
         if (core.Role != Role.Leader || before.Role != Role.Leader || before.Term != core.Term) return;
         Require(
             core.Log.Generation == before.Generation && core.Log.LastIndex >= before.LastIndex,
-            $"{node.Name} leads term {core.Term}, but its log changed from {before.LastIndex} to {core.Log.LastIndex}, generation {core.Log.Generation}");
+            $"leader {node.Name} truncated its log in term {core.Term} (last index {before.LastIndex}, now {core.Log.LastIndex})");
     }
 }

@@ -12,6 +12,6 @@ internal sealed class LeaderCompleteness(CommittedIsDurable committed) : Cluster
         foreach (var (entry, inTerm) in committed.Entries)
             Require(
                 inTerm >= core.Term || core.Log.Matches(entry.Index, entry.Term),
-                $"{node.Name} leads term {core.Term} without entry {entry.Index} of term {entry.Term}, which was committed in term {inTerm}");
+                $"{node.Name} leads term {core.Term} without entry {entry.Index} of term {entry.Term}, committed in term {inTerm}");
     }
 }

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
 /// Log matching (Raft figure 3): if two logs have an entry with the same index and term, all earlier entries are the same. By induction, it
-/// is enough that such entries are equal and that their previous entries have the same term.
+/// suffices to check that these two entries are equal and that their predecessors have the same term.
 /// </summary>
 internal sealed class LogMatching : ClusterInvariant
 {
@@ -23,7 +23,7 @@ internal sealed class LogMatching : ClusterInvariant
             var known = _known[(index, entry.Term)];
             Require(
                 known.PreviousTerm == previousTerm && known.Payload.Span.SequenceEqual(entry.Payload.Span),
-                $"{node.Name} has a different entry {index} of term {entry.Term} than another node, or a different previous entry (term {previousTerm}, not {known.PreviousTerm})");
+                $"entry {index} of term {entry.Term} differs on {node.Name} (previous term {previousTerm} vs. {known.PreviousTerm})");
         }
     }
 }

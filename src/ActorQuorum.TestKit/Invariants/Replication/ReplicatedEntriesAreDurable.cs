@@ -3,8 +3,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// Raft figure 2: entries that a leader considers replicated on a follower are durable there and equal. Disks that were lost, or that
-/// follow a later term, are not checked, because this leader cannot know about them.
+/// Raft figure 2: the entries that a leader considers replicated on a follower are on that follower's disk. Followers that have
+/// lost their disk or moved to a later term are skipped, because the leader may not know about that yet.
 /// </summary>
 internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> nodes) : ClusterInvariant
 {
@@ -13,15 +13,16 @@ internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> n
         if (node.Core.Role != Role.Leader) return;
         foreach (var follower in node.Core.Followers)
         {
-            if (follower.MatchIndex == 0 || nodes.FirstOrDefault(other => other.Id == follower.Id) is not { RecordedLog: { } disk } other) continue;
+            if (follower.MatchIndex == 0 || nodes.FirstOrDefault(other => other.Id == follower.Id) is not { RecordedLog: { } disk } other)
+                continue;
             if (other.Incarnation != follower.Incarnation || disk.State.Term > node.Core.Term) continue;
             var log = node.Core.Log;
             if (follower.MatchIndex <= Math.Max(log.BaseIndex, other.SnapshotIndex))
             {
-                // Committed entries are equal everywhere, so check only that it exists.
+                // Committed entries are equal everywhere, so check only that the entry exists.
                 Require(
                     follower.MatchIndex <= other.DurableIndex,
-                    $"{node.Name} considers entry {follower.MatchIndex} replicated on {other.Name}, but that disk ends at {other.DurableIndex}");
+                    $"{node.Name} has match index {follower.MatchIndex} for {other.Name}, whose disk ends at {other.DurableIndex}");
                 continue;
             }
 

@@ -7,8 +7,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// Raft §7: a snapshot equals the log it replaces. Every new snapshot is read back, and compared with a store to which the committed
-/// entries were applied one by one. Its configuration must also match those entries. A joint configuration is stored completely.
+/// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store to
+/// which the committed entries were applied one by one. Its configuration must also match those entries, including both halves of
+/// a joint configuration.
 /// </summary>
 internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts reached) : ClusterInvariant
 {
@@ -16,7 +17,9 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private readonly SortedDictionary<long, Expected> _expected = [];
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
-    /// <summary>The last entry from before a node left its cluster to run alone. Its snapshot has the new configuration.</summary>
+    /// <summary>
+    /// The last index that a solo node inherited. The snapshot there has the solo configuration, which is not in the log.
+    /// </summary>
     private readonly long _inherited = committed.Entries.Count;
 
     private KeyValueStore _model = new();
@@ -32,7 +35,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        // If the log starts after its previous end, a snapshot from the leader has replaced it. After a start, it can be an earlier one.
+        // If the log now starts after its previous end, a snapshot from the leader has replaced it. Right after a restart, the
+        // snapshot may be an old one, so it is not counted.
         if (before != default && node.Core.Log.BaseIndex > before.LastIndex) reached.Installs++;
     }
 
@@ -48,9 +52,13 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private void Check(SimulatedNode node, SnapshotFile snapshot)
     {
         var metadata = snapshot.Head.Metadata;
-        Require(metadata.Index <= committed.Entries.Count, $"{node.Name} has a snapshot up to entry {metadata.Index}, but the last committed entry is {committed.Entries.Count}");
+        Require(
+            metadata.Index <= committed.Entries.Count,
+            $"{node.Name} has a snapshot up to entry {metadata.Index}, but the last committed entry is {committed.Entries.Count}");
         var term = committed.Entries[(int)metadata.Index - 1].Entry.Term;
-        Require(metadata.Term == term, $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed entry there has term {term}");
+        Require(
+            metadata.Term == term,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed term is {term}");
         var restored = new KeyValueStore();
         using (var reader = new SnapshotReader(node.Disk.Open(snapshot.Path, create: false), snapshot.Path, withHash: true))
         {
@@ -63,15 +71,19 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
         Learn(node.Builder);
         var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Of((KeyValueView)restored.View));
-        Require(digest == expected.Digest, $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
+        Require(
+            digest == expected.Digest,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
         if (metadata.Index <= _inherited) return;
         var actual = Convert.ToHexString(metadata.Encode());
-        Require(actual == expected.Metadata, $"{node.Name} has a snapshot up to entry {metadata.Index} with the metadata {actual}, but the log gives {expected.Metadata}");
+        Require(
+            actual == expected.Metadata,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} with metadata {actual}, but the log gives {expected.Metadata}");
     }
 
     /// <summary>
-    /// Adds the processors of a build. A node could apply everything in its snapshot, so the processors of all builds with snapshots are
-    /// enough to apply the log.
+    /// Adds a node's processors to the model. A node can apply every entry that its snapshot covers, so the processors of all
+    /// nodes with snapshots suffice to replay the log.
     /// </summary>
     private void Learn(QuorumBuilder build)
     {
@@ -86,7 +98,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     {
         if (_expected.TryGetValue(index, out var known)) return known;
 
-        // Snapshots are taken at similar positions, so going back is rare.
+        // Nodes take snapshots at similar indexes, so the model rarely has to start over.
         if (index < _metadata.Index) Restart();
         while (_metadata.Index < index)
         {

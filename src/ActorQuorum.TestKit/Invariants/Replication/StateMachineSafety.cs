@@ -16,7 +16,9 @@ internal sealed class StateMachineSafety(CommittedIsDurable committed) : Cluster
             var entry = core.Log[index];
             if (index > _first.Count)
             {
-                Require(index == _first.Count + 1, $"{node.Name} commits entry {index}, but the last entry committed before is {_first.Count}");
+                Require(
+                    index == _first.Count + 1,
+                    $"{node.Name} commits entry {index}, but the last entry committed before is {_first.Count}");
                 _first.Add(entry);
                 continue;
             }
@@ -24,10 +26,12 @@ internal sealed class StateMachineSafety(CommittedIsDurable committed) : Cluster
             var first = _first[(int)index - 1];
             Require(
                 ReferenceEquals(first, entry) || (first.Term == entry.Term && first.Payload.Span.SequenceEqual(entry.Payload.Span)),
-                $"{node.Name} commits an entry of term {entry.Term} at {index}, but an entry of term {first.Term} was committed there before");
+                $"{node.Name} commits an entry of term {entry.Term} at {index}, but an entry of term {first.Term} is committed there");
         }
 
-        Require(core.AppliedIndex <= core.CommitIndex, $"{node.Name} has applied entry {core.AppliedIndex}, but its commit index is {core.CommitIndex}");
+        Require(
+            core.AppliedIndex <= core.CommitIndex,
+            $"{node.Name} has applied entry {core.AppliedIndex}, but its commit index is {core.CommitIndex}");
         Require(
             core.AppliedIndex <= node.DurableIndex,
             $"{node.Name} has applied entry {core.AppliedIndex}, but its disk ends at {node.DurableIndex}");

@@ -71,7 +71,7 @@ public enum KeyValueOperation
     /// <summary>Deletes the key, and returns whether it existed.</summary>
     Delete,
 
-    /// <summary>Sets the value if the current one is as expected, and returns whether it was.</summary>
+    /// <summary>Sets the value if the current value matches the expected value, and returns whether it did.</summary>
     CompareAndSet,
 }
 
@@ -108,18 +108,18 @@ public readonly record struct KeyValueInput(KeyValueOperation Kind, string Key, 
         new(KeyValueOperation.CompareAndSet, key, value, expected);
 }
 
-/// <summary>An answer of a key-value store.</summary>
-/// <param name="Succeeded">False for a delete without a key, and for a compare-and-set that found another value.</param>
+/// <summary>An answer from a key-value store.</summary>
+/// <param name="Succeeded">False for a delete of a missing key, and for a compare-and-set whose comparison failed.</param>
 /// <param name="Value">The value that a get returned; null if the key does not exist.</param>
 public readonly record struct KeyValueOutput(bool Succeeded, string? Value = null)
 {
-    /// <summary>The answer of a successful put, append, delete or compare-and-set.</summary>
+    /// <summary>The answer to a successful put, append, delete or compare-and-set.</summary>
     public static KeyValueOutput Done => new(true);
 
-    /// <summary>The answer of a delete without a key, or of a compare-and-set that found another value.</summary>
+    /// <summary>The answer to a delete of a missing key, or to a compare-and-set whose comparison failed.</summary>
     public static KeyValueOutput Unchanged => new(false);
 
-    /// <summary>Creates the answer of a get.</summary>
+    /// <summary>Creates the answer to a get.</summary>
     /// <param name="value">The value; null if the key does not exist.</param>
     public static KeyValueOutput Got(string? value) => new(true, value);
 }

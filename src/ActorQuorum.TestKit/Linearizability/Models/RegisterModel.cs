@@ -54,7 +54,7 @@ public enum RegisterOperation
     /// <summary>Sets the value.</summary>
     Write,
 
-    /// <summary>Sets the value if the current one is as expected, and returns whether it was.</summary>
+    /// <summary>Sets the value if the current value matches the expected value, and returns whether it did.</summary>
     CompareAndSet,
 }
 
@@ -77,18 +77,18 @@ public readonly record struct RegisterInput(RegisterOperation Kind, long? Value 
     public static RegisterInput CompareAndSet(long? expected, long? value) => new(RegisterOperation.CompareAndSet, value, expected);
 }
 
-/// <summary>An answer of a register.</summary>
-/// <param name="Succeeded">False only for a compare-and-set that found another value.</param>
+/// <summary>An answer from a register.</summary>
+/// <param name="Succeeded">False only for a compare-and-set whose comparison failed.</param>
 /// <param name="Value">The value that was read.</param>
 public readonly record struct RegisterOutput(bool Succeeded, long? Value = null)
 {
-    /// <summary>The answer of a successful write or compare-and-set.</summary>
+    /// <summary>The answer to a successful write or compare-and-set.</summary>
     public static RegisterOutput Done => new(true);
 
-    /// <summary>The answer of a compare-and-set that found another value.</summary>
+    /// <summary>The answer to a compare-and-set whose comparison failed.</summary>
     public static RegisterOutput Unchanged => new(false);
 
-    /// <summary>Creates the answer of a read.</summary>
+    /// <summary>Creates the answer to a read.</summary>
     /// <param name="value">The value.</param>
     public static RegisterOutput Read(long? value) => new(true, value);
 }

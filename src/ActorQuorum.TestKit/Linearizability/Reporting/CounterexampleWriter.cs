@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Linearizability.Searching;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Converts the result of a search into a counterexample for people, with consecutive event numbers.</summary>
+/// <summary>Converts the result of a search into a readable counterexample, with consecutive event numbers.</summary>
 internal static class CounterexampleWriter
 {
     public static Counterexample Write<TState, TInput, TOutput>(

@@ -15,7 +15,7 @@ internal static class HtmlReport
           :root { --ink: #ddd; --paper: #191b1e; --rule: #333; --bar: #27435e; --edge: #6fa3d4; --bad: #7c2b26; --line: #ff9d4d; }
         }
         body { font: 14px/1.45 system-ui, sans-serif; color: var(--ink); background: var(--paper); margin: 1.5em; }
-        /* Shows its right end first: what cannot be placed stands there. */
+        /* Start scrolled to the right, where the operation that could not be placed is. */
         .scroll { overflow-x: auto; border: 1px solid var(--rule); margin: .6em 0; direction: rtl; }
         .scroll > * { direction: ltr; }
         svg text { font: 11px ui-monospace, monospace; fill: var(--ink); }
@@ -53,7 +53,7 @@ internal static class HtmlReport
         Write(page, $"<p>{prefix} that has no order ends with the return of #{counterexample.Last.Number}. ");
         var unplaced = counterexample.Unplaced;
         Write(page, $"Red with a thick edge: #{unplaced.Number} {Escape(unplaced.Text)}, which could not be placed. ");
-        page.Append("Dashed: without an answer in this prefix; it may have taken effect or not. Distances are events, not time.</p>\n");
+        page.Append("Dashed: unanswered in this prefix, so it may or may not have taken effect. The axis shows events, not time.</p>\n");
         for (var i = 0; i < counterexample.FurthestOrders.Count; i++)
         {
             var isChosen = i == 0 ? " checked='checked'" : "";
@@ -75,7 +75,7 @@ internal static class HtmlReport
         Write(page, $"<table class='steps s{number}'><tr><th>operation</th><th>client</th><th></th><th>state after it</th></tr>\n");
         var skipped = Math.Max(0, order.Steps.Count - MaxOperations);
         if (skipped > 0) Write(page, $"<tr><td>{skipped} earlier ones</td><td/><td/><td/></tr>\n");
-        else Write(page, $"<tr><td/><td/><td>at first</td><td>{Escape(order.Initial)}</td></tr>\n");
+        else Write(page, $"<tr><td/><td/><td>initially</td><td>{Escape(order.Initial)}</td></tr>\n");
         foreach (var (operation, state) in order.Steps.Skip(skipped))
             Row(page, "", operation, Escape(state));
         Row(page, " class='stuck'", unplaced, "does not fit");

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>The positions in the picture. Clients are from top to bottom, and events from left to right with equal distances.</summary>
+/// <summary>Lays out the diagram. Clients run from top to bottom, and events are evenly spaced from left to right.</summary>
 internal sealed class PictureLayout
 {
     public const int EventWidth = 64;
@@ -35,14 +35,15 @@ internal sealed class PictureLayout
     public int RowOf(ShownOperation operation) => _rowOf[operation.Number];
 
     /// <summary>
-    /// Returns the event where the bar ends. The bar of an operation without an answer ends before the client's next one.
+    /// Returns the position where a bar ends. The bar of an unanswered operation ends just before the client's next call.
     /// </summary>
     public double EndOf(ShownOperation operation) => operation.ReturnEvent ?? _endOf[operation.Number] - 0.15;
 
     public bool Shows(ShownOperation operation) => _rowOf.ContainsKey(operation.Number);
 
     /// <summary>
-    /// Returns a position for each operation: as early as its call and the previous operation allow, and evenly between two events.
+    /// Returns a position for each operation, as early as its call and its predecessor allow. Operations that fall between the
+    /// same two events are evenly spaced.
     /// </summary>
     public IEnumerable<(ShownOperation Operation, double X)> Points(PartialOrder order)
     {

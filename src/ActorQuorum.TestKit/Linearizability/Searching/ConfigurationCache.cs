@@ -1,9 +1,10 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The configurations that the search has visited (Lowe 2017): the placed operations and the resulting state. Only these matter for the
-/// rest of the search, not the order. A configuration that used fewer operations with unknown outcome is at least as good, so these sets
-/// are compared by inclusion. All data is in a few growing arrays, without an object per configuration.
+/// The configurations that the search has visited (Lowe 2017). A configuration is the set of placed operations and the resulting
+/// state, because the order of placement does not affect the rest of the search. A configuration also covers those that differ
+/// only by placing additional operations with an unknown outcome. The data is kept in a few growing arrays to avoid an allocation
+/// per configuration.
 /// </summary>
 internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> states)
 {
@@ -14,7 +15,7 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
 
     public int Count { get; private set; }
 
-    /// <summary>Adds a configuration. Returns false if it was already visited, or if a better one was.</summary>
+    /// <summary>Adds a configuration. Returns false if a visited configuration already covers it.</summary>
     public bool Add(OperationSet placed, TState state)
     {
         var hash = placed.Hash ^ ((uint)(state is null ? 0 : states.GetHashCode(state)) * 0x9E3779B97F4A7C15);

@@ -1,9 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>Collects the longest partial orders of a failed search, to show them to people.</summary>
+/// <summary>Collects the longest partial orders of a failed search for the report.</summary>
 internal sealed class DeadEnds<TState>(IEqualityComparer<TState> states)
 {
-    /// <summary>The maximum number of orders to keep. People would not read more.</summary>
     public const int MaxOrders = 8;
 
     private readonly List<(TState State, int[] Order)> _found = [];
@@ -12,10 +11,7 @@ internal sealed class DeadEnds<TState>(IEqualityComparer<TState> states)
 
     public IEnumerable<int[]> Orders => _found.Select(f => f.Order).OrderBy(order => order.Length);
 
-    /// <summary>Notes that the search could not pass a return.</summary>
-    /// <param name="rank">The rank of the return.</param>
-    /// <param name="state">The state at that point.</param>
-    /// <param name="latestFirst">The placed operations, the latest first.</param>
+    /// <summary>Records that the search got stuck at the return event with this rank.</summary>
     public void Note(int rank, TState state, IEnumerable<int> latestFirst)
     {
         if (rank < MaxRank) return;

@@ -2,7 +2,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
 /// The calls and returns of the operations that are not placed yet, in order. It is Wing and Gong's doubly linked list, which removes and
-/// restores an operation in constant time. <see cref="End"/> is before the first event and after the last.
+/// restores an operation in constant time. <see cref="End"/> is the sentinel at both ends of the list.
 /// </summary>
 internal sealed class EventLine
 {
@@ -37,7 +37,7 @@ internal sealed class EventLine
 
     public int First => _next[End];
 
-    /// <summary>The first return. Its operation must be placed before it.</summary>
+    /// <summary>The earliest return event. The search cannot move past it until its operation has been placed.</summary>
     public int FirstReturn
     {
         get

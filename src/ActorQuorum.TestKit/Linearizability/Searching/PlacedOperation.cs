@@ -3,28 +3,26 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// <summary>An operation with the ranks of its call and return among all events of the history.</summary>
 internal readonly record struct PlacedOperation<TInput, TOutput>(Operation<TInput, TOutput> Operation, int Call, int Return)
 {
-    /// <summary>The rank of a missing return. It is after all events.</summary>
+    /// <summary>The rank of a missing return, which sorts after all events.</summary>
     public const int Never = int.MaxValue;
 
     /// <summary>Whether the outcome is unknown to the client, or not known yet within this prefix.</summary>
     public bool IsLost => Return == Never;
 
-    /// <summary>The known part of the outcome.</summary>
     public Outcome<TOutput> Outcome => IsLost ? default : Operation.Outcome;
 }
 
 /// <summary>The operations of a history or a part of it, in the order of calls.</summary>
 internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TInput, TOutput>> operations)
 {
-    /// <summary>The operations, in the order of calls.</summary>
     public IReadOnlyList<PlacedOperation<TInput, TOutput>> Operations => operations;
 
     /// <summary>The ranks of all returns, in ascending order.</summary>
     public int[] Returns => [.. operations.Where(o => !o.IsLost).Select(o => o.Return).Order()];
 
     /// <summary>
-    /// Ranks the events of a history by time. At the same time, calls come before returns. So such operations overlap, because their real
-    /// order is unknown.
+    /// Ranks the events of a history by time. If times are equal, calls come before returns. The operations then count as
+    /// overlapping, because their real order is unknown.
     /// </summary>
     public static Timeline<TInput, TOutput> Of(IReadOnlyList<Operation<TInput, TOutput>> history)
     {

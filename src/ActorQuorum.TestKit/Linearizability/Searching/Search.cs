@@ -1,10 +1,10 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// Searches for an order of the operations that fits real time and the model. It tries every possible next operation, depth first (Wing and
-/// Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if no other unplaced operation returned before
-/// its call. Operations with an unknown outcome are tried last, and need not be placed. docs/linearizability.md proves that the skipped
-/// orders are not needed.
+/// Searches for an order of the operations that is consistent with real time and the model. It tries every possible next
+/// operation, depth first (Wing and Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if
+/// no other unplaced operation returned before its call. Operations with an unknown outcome are tried last, and need not be
+/// placed. docs/linearizability.md proves that the pruning is sound.
 /// </summary>
 internal sealed class Search<TState, TInput, TOutput>
     where TInput : notnull
@@ -38,7 +38,6 @@ internal sealed class Search<TState, TInput, TOutput>
         _deadEnds = new(model.StateComparer);
     }
 
-    /// <summary>Runs the search until it ends or reaches its limit.</summary>
     public SearchEnd<TState, TInput, TOutput> Run(CancellationToken cancellationToken = default)
     {
         PlaceReads();
@@ -57,7 +56,8 @@ internal sealed class Search<TState, TInput, TOutput>
     }
 
     /// <summary>
-    /// Returns, for each operation with an unknown outcome, the previous one with the same input. They are only placed in this order.
+    /// For each operation with an unknown outcome, finds the previous such operation with the same input. These twins are
+    /// interchangeable, so they are placed only in call order.
     /// </summary>
     private static int[] Twins(PlacedOperation<TInput, TOutput>[] operations, int completed)
     {
@@ -99,7 +99,7 @@ internal sealed class Search<TState, TInput, TOutput>
     }
 
     /// <summary>
-    /// Places read-only operations as soon as they fit. They never prevent other operations, so no other position is tried.
+    /// Places read-only operations as soon as they are legal. They never block other operations, so no other position is tried.
     /// </summary>
     private void PlaceReads()
     {
@@ -127,7 +127,7 @@ internal sealed class Search<TState, TInput, TOutput>
     }
 
     /// <summary>
-    /// Undoes the last choice with the reads after it, and continues with the next candidate. Returns false if there is none.
+    /// Undoes the last choice and the reads placed after it, and moves to the next candidate. Returns false if no choice is left.
     /// </summary>
     private bool TakeBack()
     {
@@ -154,8 +154,8 @@ internal sealed class Search<TState, TInput, TOutput>
         !_placed.HasLost(operation - _completed) && (_twin[operation] < 0 || _placed.HasLost(_twin[operation] - _completed));
 
     /// <summary>
-    /// Whether placing an operation with an unknown outcome has no use: it does not change the state, or it makes the one just before it
-    /// unnecessary.
+    /// Whether a placement can be pruned because an operation with an unknown outcome would have no effect. Either this operation
+    /// leaves the state unchanged, or it hides the effect of the operation placed just before it.
     /// </summary>
     private bool IsIdle(int operation, TState next)
     {
@@ -178,11 +178,11 @@ internal sealed class Search<TState, TInput, TOutput>
     private IEnumerable<PlacedOperation<TInput, TOutput>> Named(IEnumerable<int> order) => order.Select(at => _operations[at]);
 }
 
-/// <summary>The end of a search.</summary>
+/// <summary>The result of a search.</summary>
 /// <param name="Verdict">The verdict.</param>
 /// <param name="Steps">The number of steps of the model.</param>
 /// <param name="Order">The order that was found, or the last one tried.</param>
-/// <param name="FurthestReturn">The rank of the latest return that no order could pass; -1 if there was none.</param>
+/// <param name="FurthestReturn">The rank of the latest return that the search got stuck at; -1 if there was none.</param>
 /// <param name="FurthestOrders">Some orders that reached it, with different states.</param>
 internal sealed record SearchEnd<TState, TInput, TOutput>(
     Verdict Verdict,

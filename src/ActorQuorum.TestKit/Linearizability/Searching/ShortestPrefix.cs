@@ -1,10 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>The shortest prefix of a history without a valid order, and the search that proved it.</summary>
-/// <param name="Timeline">The prefix.</param>
-/// <param name="End">The result of its search.</param>
-/// <param name="LastReturn">The rank of its last event.</param>
-/// <param name="IsShortest">Whether every shorter prefix has a valid order. False if a search was stopped early.</param>
+/// <summary>
+/// The shortest prefix of a history that has no valid order, with the search result that proves it. <c>LastReturn</c> is the rank
+/// of its last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
+/// </summary>
 internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     Timeline<TInput, TOutput> Timeline, SearchEnd<TState, TInput, TOutput> End, int LastReturn, bool IsShortest)
     where TInput : notnull
@@ -14,11 +13,6 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     /// the furthest return of the failed search, which found an order for everything before it. It can end later, because operations that
     /// are still running have no known outcome in a prefix.
     /// </summary>
-    /// <param name="model">The model.</param>
-    /// <param name="whole">A history without a valid order.</param>
-    /// <param name="end">The search that proved it.</param>
-    /// <param name="maxSteps">The limit for each further search.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
     public static ShortestPrefix<TState, TInput, TOutput> Of(
         Model<TState, TInput, TOutput> model,
         Timeline<TInput, TOutput> whole,

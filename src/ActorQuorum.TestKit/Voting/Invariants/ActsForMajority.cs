@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// A node that begins to act as master has its epoch on its own disk, and on the disks of more than half of its roster. Lost members count.
-/// Members that said goodbye or joined another formation do not.
+/// When a node starts acting as master, its epoch is on its own disk and on the disks of a majority of its roster. Lost members
+/// count toward the size of the roster. Members that left gracefully or joined another formation do not.
 /// </summary>
 internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 {
@@ -21,7 +21,11 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
             var hasAccepted = _kept.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
 
             // An accepted epoch still counts if the member leaves later.
-            if (!hasAccepted && (cluster.HasSaidGoodbye(entry.Id) || IsElsewhere(_latest.GetValueOrDefault(entry.Id), now.Acting) || HasLeft(entry))) continue;
+            if (!hasAccepted
+                && (cluster.HasSaidGoodbye(entry.Id) || IsElsewhere(_latest.GetValueOrDefault(entry.Id), now.Acting) || HasLeft(entry)))
+            {
+                continue;
+            }
             all++;
             if (hasAccepted) accepted++;
         }
@@ -30,8 +34,8 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     }
 
     /// <summary>
-    /// Whether a member has left all formations and cannot return with this roster entry. It left after a split vote (row QC-4), or asked
-    /// to join again after the entry was made.
+    /// Whether a member belongs to no formation and cannot return under this roster entry. This happens if it left after a split
+    /// vote (row QC-4), or asked to join again after the entry was created.
     /// </summary>
     private bool HasLeft(RosterEntry entry)
     {
@@ -39,7 +43,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
         return !_latest.GetValueOrDefault(entry.Id).IsNone || entry.Since < core.OpenSince;
     }
 
-    /// <summary>Notes that a node has stored an epoch. It still counts after a restart.</summary>
+    /// <summary>Records that a node has stored an epoch. The record survives a restart of the node.</summary>
     public void Kept(SimulatedVoter voter)
     {
         var start = voter.Self!.Id;

@@ -4,8 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// A node founds a formation only after it has looked for others during the discovery window, and acts as master only after its first
-/// election is complete.
+/// A node becomes a founder only after the discovery window has elapsed, and acts as master only after its first election is complete.
 /// </summary>
 internal sealed class ActsOnceSettled : VotingInvariant
 {
@@ -15,6 +14,6 @@ internal sealed class ActsOnceSettled : VotingInvariant
     {
         if (now.Acting.IsNone || now.Acting == before.Acting || !_known.Add(now.Acting.Formation)) return;
         var window = new VotingOptions { Self = voter.Self! }.Discovery;
-        Require(voter.Age >= window, $"{voter.Name} founds {now.Acting} after {voter.Age}, before the window of {window} was over");
+        Require(voter.Age >= window, $"{voter.Name} founds {now.Acting} after {voter.Age}, before the window of {window} elapsed");
     }
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>The epoch on a machine only rises, even after restarts and in other formations.</summary>
+/// <summary>The epoch on a machine never decreases, even across restarts and formations.</summary>
 internal sealed class EpochsRise : VotingInvariant
 {
     private readonly SortedDictionary<int, long> _kept = [];

@@ -3,6 +3,5 @@ namespace ActorQuorum.TestKit.Voting.Invariants;
 /// <summary>No node fails, whatever messages it receives.</summary>
 internal sealed class NoFailure : VotingInvariant
 {
-    /// <summary>Checks a node, running or not.</summary>
     public void Look(SimulatedVoter voter) => Require(voter.Failure is null, $"{voter.Name} failed: {voter.Failure}");
 }

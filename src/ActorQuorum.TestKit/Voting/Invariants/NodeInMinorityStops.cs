@@ -3,14 +3,14 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Row QC-5: a node that sees at least as many lost members as live ones soon stops, or waits if it is configured to wait. It never acts as
-/// master.
+/// Row QC-5: a node that sees at least as many lost members as live members must stop soon. If it is configured to wait instead,
+/// it must not act as master.
 /// </summary>
 internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvariant
 {
     private static readonly TimeSpan s_glance = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>This is longer than a node waits for a member that it has never met.</summary>
+    /// <summary>Exceeds the time that a node waits for a member that it has never heard from.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
     private readonly SortedDictionary<int, (MemberId Start, TimeSpan LookedAt, TimeSpan Since)> _seen = [];
 

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Two nodes of one formation never act as master at the same time, even if their clocks differ and their members disagree.
+/// Two nodes of one formation never act as master at the same time, even if their clocks drift and their rosters differ.
 /// </summary>
 internal sealed class OneActingMaster : VotingInvariant
 {
@@ -17,7 +17,7 @@ internal sealed class OneActingMaster : VotingInvariant
         {
             Require(
                 !other.IsActing || other.Core.ActingEpoch.Formation != formation,
-                $"{voter.Name} acts in {now.Acting} while {other.Name} still acts in {(other.IsRunning ? other.Core.ActingEpoch : default)}");
+                $"{voter.Name} acts in {now.Acting} while {other.Name} acts in {(other.IsRunning ? other.Core.ActingEpoch : default)}");
         }
 
         _acting[formation] = voter;

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Only one start of one node acts as master in an epoch. Within a formation, every new master has a higher epoch than all earlier ones, so
+/// At most one process acts as master in an epoch. Within a formation, every new master has a higher epoch than all earlier ones, so
 /// epochs can be used for fencing.
 /// </summary>
 internal sealed class OneMasterPerEpoch : VotingInvariant

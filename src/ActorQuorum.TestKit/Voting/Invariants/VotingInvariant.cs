@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>A condition that must be true at every step of a simulated constant election. Each one has its own file.</summary>
+/// <summary>A condition that must be true at every step of a simulated constant election.</summary>
 internal abstract class VotingInvariant
 {
     /// <summary>
@@ -10,7 +10,6 @@ internal abstract class VotingInvariant
     {
     }
 
-    /// <summary>Fails the run if <paramref name="holds"/> is false.</summary>
     protected void Require(bool holds, FormattableString otherwise)
     {
         if (!holds) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(otherwise));

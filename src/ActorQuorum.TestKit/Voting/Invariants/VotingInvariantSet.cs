@@ -16,10 +16,8 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
     private readonly SortedDictionary<int, VotingEpoch> _kept = [];
     private readonly SortedDictionary<int, VoterView> _before = [];
 
-    /// <summary>Counts of what happened so far.</summary>
     public VotingCoverage Reached { get; } = new();
 
-    /// <summary>Checks a node after a step.</summary>
     public void Stepped(SimulatedVoter voter)
     {
         _failures.Look(voter);
@@ -34,7 +32,8 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
         if (now == before) return;
         _before[voter.Number] = now;
         cluster.Simulation.Trace.Add(
-            cluster.Now, TraceKind.State, voter.Number, now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
+            cluster.Now, TraceKind.State, voter.Number,
+            now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
         _forMajority.Stepped(voter, before, now);
         foreach (var invariant in _onChange) invariant.Stepped(voter, before, now);
         Count(voter, before, now);

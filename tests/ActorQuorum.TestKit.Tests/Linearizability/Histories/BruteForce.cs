@@ -2,7 +2,9 @@ using ActorQuorum.TestKit.Linearizability;
 
 namespace ActorQuorum.TestKit.Tests.Linearizability.Histories;
 
-/// <summary>Tries all orders of the answered operations and of any of the unanswered ones. It only works for a few operations.</summary>
+/// <summary>
+/// Tries every order of the answered operations plus any subset of the unanswered ones. Feasible only for tiny histories.
+/// </summary>
 internal static class BruteForce
 {
     public static bool IsLinearizable<TState, TInput, TOutput>(
@@ -25,7 +27,7 @@ internal static class BruteForce
         }
     }
 
-    /// <summary>Returns when the shortest prefix without a valid order ends. Null if the whole history has a valid order.</summary>
+    /// <summary>Returns the end time of the shortest prefix that has no valid order, or null if the history is linearizable.</summary>
     public static long? ShortestPrefix<TState, TInput, TOutput>(
         Model<TState, TInput, TOutput> model, IReadOnlyList<Operation<TInput, TOutput>> history)
         where TInput : notnull =>

@@ -8,10 +8,10 @@ namespace ActorQuorum.TestKit.Tests.Linearizability.Histories;
 /// <summary>A random operation, and the time at which a register executes it.</summary>
 internal sealed record Draw(RegisterInput Input, int Call, int Effect, int Return, bool IsLost, int Lie);
 
-/// <summary>Random histories of a correct register, and of one with a wrong answer.</summary>
+/// <summary>Generates histories of a correct register, optionally with one wrong answer.</summary>
 internal static class RandomHistories
 {
-    /// <summary>Creates operations within a time span. In a shorter one, more of them overlap.</summary>
+    /// <summary>Creates operations within a time span. The shorter the span, the more of them overlap.</summary>
     public static Arbitrary<Draw[]> Draws(int operations, int time, int values, int lostPercent) => Arb.From(
         OneDraw(time, values, lostPercent).ArrayOf(operations),
         draws => Enumerable.Range(0, draws.Length).Select(i => draws.Where((_, at) => at != i).ToArray()));
@@ -38,7 +38,6 @@ internal static class RandomHistories
         return history;
     }
 
-    /// <summary>The same history with one wrong answer.</summary>
     public static List<Operation<RegisterInput, RegisterOutput>> WithALie(IReadOnlyList<Draw> draws)
     {
         var history = Answered(draws);

@@ -10,8 +10,8 @@ internal static partial class RecordedHistories
     public static string? Folder { get; } = Find();
 
     /// <summary>
-    /// Reads the history of a register in the format of Jepsen: client, :invoke, :ok, :fail or :info, operation and value, separated by
-    /// tabs.
+    /// Reads a register history in Jepsen's tab-separated format: client, event type (:invoke, :ok, :fail or :info), operation
+    /// and value.
     /// </summary>
     public static IReadOnlyList<Operation<RegisterInput, RegisterOutput>> ReadRegister(string path)
     {
@@ -41,7 +41,7 @@ internal static partial class RecordedHistories
         return recorder.History;
     }
 
-    /// <summary>Reads a history of several strings with the operations get, put and append.</summary>
+    /// <summary>Reads a key-value history with get, put and append operations.</summary>
     public static IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> ReadKeyValue(string path)
     {
         var recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>();

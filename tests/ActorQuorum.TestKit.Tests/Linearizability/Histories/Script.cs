@@ -4,9 +4,8 @@ using ActorQuorum.TestKit.Linearizability.Models;
 namespace ActorQuorum.TestKit.Tests.Linearizability.Histories;
 
 /// <summary>
-/// Histories as text. Each event starts with the number of a client. <c>0 write 1</c>, <c>0 read</c> and <c>0 cas 1 2</c> are calls. <c>0
-/// ok</c>,
-/// <c>0 no</c> and <c>0 = 5</c> are returns. Semicolons separate the events, which happen one after the other.
+/// Parses a history from a sequence of events separated by semicolons. Each event starts with a client number.
+/// <c>0 write 1</c>, <c>0 read</c> and <c>0 cas 1 2</c> are calls. <c>0 ok</c>, <c>0 no</c> and <c>0 = 5</c> are returns.
 /// </summary>
 internal static class Script
 {
