@@ -7,5 +7,5 @@ namespace ActorQuorum.AkkaHosting;
 internal sealed class QuorumHealthCheck(Func<QuorumNode, IHealthCheck> create) : IAkkaHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default) =>
-        create(QuorumSetup.NodeOf(context.ActorSystem)).CheckHealthAsync(new() { Registration = context.Registration }, cancellationToken);
+        create(QuorumSetup.GetNode(context.ActorSystem)).CheckHealthAsync(new() { Registration = context.Registration }, cancellationToken);
 }

@@ -130,6 +130,6 @@ public static class QuorumHostingExtensions
     private static AkkaConfigurationBuilder WithNode(this AkkaConfigurationBuilder builder, QuorumSetup setup)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.AddSetup(setup).AddStartup((system, _) => system.PublishRoles(QuorumSetup.NodeOf(system)));
+        return builder.AddSetup(setup).AddStartup((system, _) => system.PublishRoles(QuorumSetup.GetNode(system)));
     }
 }

@@ -39,13 +39,13 @@ public sealed class QuorumSetup : Setup
         DependencyResolver.For(system).Resolver.GetService<QuorumNode>()
         ?? throw new InvalidOperationException("There is no quorum node: call services.AddActorQuorum(...) before services.AddAkka(...)."));
 
-    internal static QuorumStore StoreOf(ActorSystem system) => Of(system)._store ?? NodeOf(system).Store;
+    internal static QuorumStore GetStore(ActorSystem system) => GetSetup(system)._store ?? GetNode(system).Store;
 
-    internal static QuorumNode NodeOf(ActorSystem system) => Of(system)._findNode?.Invoke(system)
+    internal static QuorumNode GetNode(ActorSystem system) => GetSetup(system)._findNode?.Invoke(system)
         ?? throw new InvalidOperationException(
             $"The actor system '{system.Name}' uses a QuorumClient, but this feature needs a node in the same process.");
 
-    private static QuorumSetup Of(ActorSystem system) => system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
+    private static QuorumSetup GetSetup(ActorSystem system) => system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
         ? setup
         : throw new InvalidOperationException(
             $"The actor system '{system.Name}' has no quorum: "

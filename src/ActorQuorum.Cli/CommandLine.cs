@@ -54,12 +54,12 @@ internal static class CommandLine
         // Values can begin with @. By default, the parser would treat them as names of response files.
         var parsed = Build().Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // A misspelled option changes the meaning of all words after it, so the parser's own errors would be misleading.
-        var isWrong = parsed.Action is ParseErrorAction;
+        var hasParseError = parsed.Action is ParseErrorAction;
         if (parsed.Action is not HelpWithExamples
             && (MisspelledOptions.Find(parsed)
-                ?? (isWrong ? MisspelledCommands.Find(parsed) ?? Joined(parsed.Errors) : null)) is { } complaint)
+                ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? JoinErrors(parsed.Errors) : null)) is { } usageError)
         {
-            WriteError($"{complaint} Try: {Usage(parsed)}");
+            WriteError($"{usageError} Try: {Usage(parsed)}");
             return ExitCode.Usage;
         }
 
@@ -89,7 +89,7 @@ internal static class CommandLine
     private static string OneLine(string message) =>
         string.Join(' ', message.Split(['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
 
-    private static string Joined(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
+    private static string JoinErrors(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
 
     private static string Usage(ParseResult parsed)
     {

@@ -4,7 +4,7 @@ using System.CommandLine.Invocation;
 
 namespace ActorQuorum.Cli;
 
-internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLineAction
+internal sealed class HelpWithExamples(HelpAction defaultHelp) : SynchronousCommandLineAction
 {
     private static readonly string[] TourExamples =
     [
@@ -21,9 +21,9 @@ internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLin
         foreach (var help in root.Options.OfType<HelpOption>())
         {
             // Remove Windows spellings, which would also appear in completions.
-            foreach (var foreign in (string[])["-?", "/?", "/h"]) help.Aliases.Remove(foreign);
-            if (help.Action is HelpAction usual)
-                help.Action = new HelpWithExamples(usual);
+            foreach (var windowsAlias in (string[])["-?", "/?", "/h"]) help.Aliases.Remove(windowsAlias);
+            if (help.Action is HelpAction defaultHelp)
+                help.Action = new HelpWithExamples(defaultHelp);
         }
     }
 
@@ -32,7 +32,7 @@ internal sealed class HelpWithExamples(HelpAction usual) : SynchronousCommandLin
 
     public override int Invoke(ParseResult parseResult)
     {
-        usual.Invoke(parseResult);
+        defaultHelp.Invoke(parseResult);
         var output = parseResult.InvocationConfiguration.Output;
         if (parseResult.CommandResult.Command is DocumentedCommand { Details: { Count: > 0 } details })
         {

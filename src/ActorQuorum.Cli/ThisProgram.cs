@@ -17,10 +17,10 @@ internal static class ThisProgram
         new(Executable, IsRunByDotnet ? [Library, .. arguments] : arguments);
 
     /// <summary>Returns the command line that a user would type for these arguments.</summary>
-    public static string TypedLine(params IEnumerable<string> arguments) =>
-        string.Join(' ', ((IEnumerable<string>)[.. TypedName(), .. arguments]).Select(Quote));
+    public static string FormatCommandLine(params IEnumerable<string> arguments) =>
+        string.Join(' ', ((IEnumerable<string>)[.. GetInvocation(), .. arguments]).Select(Quote));
 
-    private static string[] TypedName()
+    private static string[] GetInvocation()
     {
         if (IsRunByDotnet)
             return ["dotnet", Library];

@@ -73,7 +73,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
             var latest = new RangeRequest { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true };
             var now = await QueryAsync(Command.Encode(CommandKind.Range, latest), Consistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
-            request.StartRevision = QuorumStore.Checked(now).Revision + 1;
+            request.StartRevision = QuorumStore.EnsureSuccess(now).Revision + 1;
         }
 
         await using var responses = new ResumedWatch(endpoints, Timeout.InfiniteTimeSpan)
@@ -86,7 +86,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     }
 
     private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
-        Command.TryOpen(command, out var kind, out var request)
+        Command.TryDecode(command, out var kind, out var request)
             ? (kind, request)
             : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
 
@@ -105,12 +105,12 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private static StoreChange ToChange(Event change) =>
         new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
 
-    private static long RevisionOf(ReadOnlyMemory<byte> answer)
+    private static long ReadRevision(ReadOnlyMemory<byte> answer)
     {
         var reader = new WireReader(answer.Span);
         while (reader.Next())
         {
-            if (reader.Tag == WireReader.TagOf(1, WireType.Length))
+            if (reader.Tag == WireReader.MakeTag(1, WireType.Length))
                 return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span).Revision;
             reader.Skip();
         }
@@ -118,7 +118,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         return 0;
     }
 
-    private static CommandResult ReadAnswer(ByteString answer) => new(0, null, RevisionOf(answer.Memory), answer.Memory);
+    private static CommandResult ReadAnswer(ByteString answer) => new(0, null, ReadRevision(answer.Memory), answer.Memory);
 
     private Task<CommandResult> SendAsync(
         Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, bool isWrite, CancellationToken cancellationToken) =>
@@ -133,7 +133,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         return CallAsync(
             (node, options) => EtcdMethods.KeepAlive(node.Calls, id, options),
             renewed => renewed.TTL > 0
-                ? new(0, null, renewed.Header.Revision, LeaseAnswers.Of(id, renewed.TTL))
+                ? new(0, null, renewed.Header.Revision, LeaseAnswers.Encode(id, renewed.TTL))
                 : Refusal.NoSuchLease.At(renewed.Header.Revision),
             isWrite: false,
             cancellationToken);
@@ -157,15 +157,15 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         {
             throw new QuorumException(QuorumError.Stopped, "the client was disposed", e);
         }
-        catch (CallFailedException e) when (ErrorOf(e, isWrite) is var error)
+        catch (CallFailedException e) when (ToQuorumError(e, isWrite) is var error)
         {
             return error == QuorumError.Refused
                 ? new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default)
-                : throw new QuorumException(error, Explain(error, e), e);
+                : throw new QuorumException(error, FormatMessage(error, e), e);
         }
     }
 
-    private static QuorumError ErrorOf(CallFailedException e, bool isWrite) => e switch
+    private static QuorumError ToQuorumError(CallFailedException e, bool isWrite) => e switch
     {
         { Failure: CallFailure.NoQuorum } => QuorumError.NoLeader,
         { Message: "etcdserver: too many requests" } => QuorumError.Overloaded,
@@ -175,7 +175,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
 
-    private static string Explain(QuorumError error, CallFailedException e) => error switch
+    private static string FormatMessage(QuorumError error, CallFailedException e) => error switch
     {
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",

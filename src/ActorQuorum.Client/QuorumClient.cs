@@ -28,7 +28,7 @@ public sealed class QuorumClient : IDisposable
         if (options.Endpoints.Count == 0)
             throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
-        string[] addresses = [.. options.Endpoints.Select(AddressOf).Distinct()];
+        string[] addresses = [.. options.Endpoints.Select(ParseAddress).Distinct()];
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
         var login = options.User is { } user ? new Login(user, options.Password ?? "", TimeProvider.System) : null;
         _endpoints = new([.. addresses.Select(address => new Endpoint(address, login, tls))], login is not null);
@@ -45,7 +45,7 @@ public sealed class QuorumClient : IDisposable
     /// <summary>Closes the connections. Requests in progress fail.</summary>
     public void Dispose() => _endpoints.Dispose();
 
-    private static string AddressOf(string endpoint) => EndpointAddress.Parse(endpoint)
+    private static string ParseAddress(string endpoint) => EndpointAddress.Parse(endpoint)
         ?? throw new ArgumentException(
             $"'{endpoint}' is not an endpoint: use host:port, such as 127.0.0.1:2391, or https://host:port.", nameof(endpoint));
 }

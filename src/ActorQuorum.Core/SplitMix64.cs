@@ -19,6 +19,6 @@ internal sealed class SplitMix64(ulong seed)
     /// <summary>Returns a non-negative number less than <paramref name="bound"/>.</summary>
     public long Below(long bound) => bound <= 1 ? 0 : (long)(Next() % (ulong)bound);
 
-    /// <summary>Returns a duration from <paramref name="least"/> (inclusive) to <paramref name="bound"/> (exclusive).</summary>
-    public TimeSpan Between(TimeSpan least, TimeSpan bound) => least + TimeSpan.FromTicks(Below((bound - least).Ticks));
+    /// <summary>Returns a duration from <paramref name="min"/> (inclusive) to <paramref name="bound"/> (exclusive).</summary>
+    public TimeSpan Between(TimeSpan min, TimeSpan bound) => min + TimeSpan.FromTicks(Below((bound - min).Ticks));
 }

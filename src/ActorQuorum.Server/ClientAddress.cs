@@ -32,8 +32,8 @@ internal static class ClientAddress
 
         try
         {
-            var found = await Dns.GetHostAddressesAsync(host, cancellationToken);
-            return new IPEndPoint(found.FirstOrDefault(one => one.AddressFamily == AddressFamily.InterNetwork) ?? found[0], port);
+            var addresses = await Dns.GetHostAddressesAsync(host, cancellationToken);
+            return new IPEndPoint(addresses.FirstOrDefault(candidate => candidate.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0], port);
         }
         catch (SocketException cause)
         {

@@ -37,7 +37,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         var leader = new LeaderRequirement(node, time);
-        Budget = (node as IBudgetedNode)?.Memory ?? MemoryBudget.Of(limits);
+        Budget = (node as IBudgetedNode)?.Memory ?? MemoryBudget.Create(limits);
         _metrics = new(node, metrics, Budget);
         _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, time, log);
         RequestServices = _services.Provider;
@@ -56,13 +56,13 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     /// <summary>Passes a request to gRPC, to the JSON gateway or to a page.</summary>
     /// <param name="context">The request. It must use this object's <see cref="RequestServices"/>.</param>
-    public async Task AnswerAsync(HttpContext context)
+    public async Task HandleAsync(HttpContext context)
     {
         try
         {
             await RouteAsync(context);
         }
-        catch (Exception gone) when (IsGone(gone, context.RequestAborted))
+        catch (Exception error) when (IsClientDisconnect(error, context.RequestAborted))
         {
             // The client has disconnected, so no response is needed.
         }
@@ -74,7 +74,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _services.Dispose();
     }
 
-    private static bool IsGone(Exception exception, CancellationToken aborted) =>
+    private static bool IsClientDisconnect(Exception exception, CancellationToken aborted) =>
         exception is ConnectionResetException or ConnectionAbortedException
         || (exception is OperationCanceledException or IOException && aborted.IsCancellationRequested);
 
@@ -87,16 +87,16 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var isGrpc = page is null && file is null && !isJson && HttpProtocol.IsHttp2(context.Request.Protocol);
 
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
-        if ((!isGrpc || context.Request.Headers.Origin.Count > 0) && _browsers.Refusal(context.Request) is { } refusal)
+        if ((!isGrpc || context.Request.Headers.Origin.Count > 0) && _browsers.Validate(context.Request) is { } refusal)
             return HttpReply.Failure(refusal).SendAsync(context);
         return isGrpc ? _grpc(context)
-            : page is not null ? ShowAsync(context, page)
+            : page is not null ? ServePageAsync(context, page)
             : isJson ? _gateway.AnswerAsync(context)
             : file is not null ? file.SendAsync(context)
-            : HttpReply.NotFound(isBelowGateway: false).SendAsync(context);
+            : HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
     }
 
-    private static async Task ShowAsync(HttpContext context, Func<HttpContext, Task<HttpReply>> page)
+    private static async Task ServePageAsync(HttpContext context, Func<HttpContext, Task<HttpReply>> page)
     {
         var reply = HttpMethods.IsGet(context.Request.Method) ? await page(context) : HttpReply.MethodNotAllowed("GET");
         await reply.SendAsync(context);

@@ -96,19 +96,19 @@ public sealed class EtcdServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(loggers);
         var log = loggers.CreateLogger<EtcdServer>();
         var endPoint = await ClientAddress.ResolveAsync(clientAddress, cancellationToken);
-        var options = OptionsOf(limits);
-        var door = Listen(options, endPoint);
+        var options = CreateKestrelOptions(limits);
+        var clientListener = Listen(options, endPoint);
         var admin = server.AdminAddress is { } address
             ? new AdminAddress(Listen(options, await ClientAddress.ResolveAsync(address, cancellationToken)))
             : null;
         options.Listen(new Http1EndPoint(), listen => listen.Protocols = HttpProtocols.Http1);
-        var refused = new RefusedConnections(log, time);
-        var tls = server.Tls is null ? null : new ClientTls(server.Tls, refused, log, time);
+        var refusalLog = new RefusedConnectionLog(log, time);
+        var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);
         var sockets = new SocketTransportFactory(
             Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadBufferBytes }), loggers);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, log);
-        var port = new SharedPort(sockets, tls, refused, maxConnections, s_firstLineTimeout, TimeProvider.System);
+        var port = new SharedPort(sockets, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
         var kestrel = new KestrelServer(Options.Create(options), port, loggers);
         try
         {
@@ -121,7 +121,7 @@ public sealed class EtcdServer : IAsyncDisposable
             api.Dispose();
             if (cause is IOException or SocketException)
             {
-                throw port.Binding is { } binding && binding.Equals(admin?.EndPoint)
+                throw port.LastBindAddress is { } binding && binding.Equals(admin?.EndPoint)
                     ? ClientAddress.CannotListen("admin address", server.AdminAddress!, cause)
                     : ClientAddress.CannotListen("client address", clientAddress, cause);
             }
@@ -129,10 +129,10 @@ public sealed class EtcdServer : IAsyncDisposable
             throw;
         }
 
-        api.Instruments.ShowConnections(() => port.Connections);
+        api.Instruments.ObserveConnections(() => port.Connections);
         return new EtcdServer(kestrel, port, api)
         {
-            Address = door.IPEndPoint!.ToString(), AdminAddress = admin?.EndPoint.ToString(),
+            Address = clientListener.IPEndPoint!.ToString(), AdminAddress = admin?.EndPoint.ToString(),
         };
     }
 
@@ -143,9 +143,9 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await StopAsync();
 
-    private static KestrelServerOptions OptionsOf(LimitOptions limits)
+    private static KestrelServerOptions CreateKestrelOptions(LimitOptions limits)
     {
-        var options = new KestrelServerOptions { AddServerHeader = false, RequestHeaderEncodingSelector = AuthorityEncoding.Of };
+        var options = new KestrelServerOptions { AddServerHeader = false, RequestHeaderEncodingSelector = AuthorityEncoding.ForHeader };
 
         // Message sizes are checked per frame instead, so that clients get a gRPC error rather than Kestrel's HTTP error.
         options.Limits.MaxRequestBodySize = null;
@@ -158,13 +158,13 @@ public sealed class EtcdServer : IAsyncDisposable
 
     private static ListenOptions Listen(KestrelServerOptions options, IPEndPoint endPoint)
     {
-        ListenOptions? listening = null;
+        ListenOptions? listenOptions = null;
         options.Listen(endPoint, listen =>
         {
             listen.Protocols = HttpProtocols.Http2;
-            listening = listen;
+            listenOptions = listen;
         });
-        return listening!;
+        return listenOptions!;
     }
 
     private async Task DrainAsync()

@@ -45,7 +45,7 @@ internal sealed class ServerServices : IDisposable
         TimeProvider time, ILogger log)
     {
         var access = new CallAccess(node, time, admin, log);
-        Clients = new SlowClients(time, log);
+        Clients = new SlowClientGuard(time, log);
         _interceptor = new CallInterceptor(access, Clients, log);
         Methods = new GatewayMethods(_interceptor);
         var memory = new AnswerMemory(budget);
@@ -59,9 +59,9 @@ internal sealed class ServerServices : IDisposable
         Add(new MaintenanceService(node, time), Maintenance.BindService);
         if (node is IWatchedNode)
         {
-            CandidateCall CallOf(ServerCallContext context) => new(new(node) { Caller = access.CallerOf(context) });
-            Add(new LockService(node, CallOf), Etcd.Wire.V3Lock.Lock.BindService);
-            Add(new ElectionService(node, CallOf), Election.BindService);
+            CandidateCall CreateCall(ServerCallContext context) => new(new(node) { Caller = access.GetCaller(context) });
+            Add(new LockService(node, CreateCall), Etcd.Wire.V3Lock.Lock.BindService);
+            Add(new ElectionService(node, CreateCall), Election.BindService);
         }
 
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
@@ -70,13 +70,13 @@ internal sealed class ServerServices : IDisposable
         AddGrpc(messageLimitBytes);
     }
 
-    public SlowClients Clients { get; }
+    public SlowClientGuard Clients { get; }
 
     public GatewayMethods Methods { get; }
 
     public IServiceProvider Provider => _provider ??= _registrations.BuildServiceProvider();
 
-    public RequestDelegate BuildGrpc(GrpcCalls calls)
+    public RequestDelegate BuildGrpc(GrpcMiddleware calls)
     {
         var pipeline = new ApplicationBuilder(Provider);
         pipeline.UseRouting();

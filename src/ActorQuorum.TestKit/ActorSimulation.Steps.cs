@@ -9,58 +9,58 @@ namespace ActorQuorum.TestKit;
 /// <content>The checks around each step of an actor.</content>
 public sealed partial class ActorSimulation
 {
-    private readonly List<Mailbox> _waiting = [];
+    private readonly List<Mailbox> _suspendedMailboxes = [];
     private int _thread = Environment.CurrentManagedThreadId;
-    private Mailbox? _served;
+    private Mailbox? _currentMailbox;
     private volatile string? _error;
 
-    internal void Note(string fault) => Core.Trace.Add(Now, TraceKind.Fault, fault);
+    internal void TraceFault(string fault) => Core.Trace.Add(Now, TraceKind.Fault, fault);
 
-    internal void Forget(string system) => _waiting.RemoveAll(mailbox => AkkaInternals.PathOf(mailbox)?.Address.System == system);
+    internal void Forget(string system) => _suspendedMailboxes.RemoveAll(mailbox => AkkaInternals.FindPath(mailbox)?.Address.System == system);
 
     /// <summary>Returns whether a mailbox or timer may be scheduled. Only the simulation's thread may schedule work.</summary>
     internal bool Accepts(IRunnable? work)
     {
         if (Environment.CurrentManagedThreadId == _thread) return true;
-        Fail($"{AkkaInternals.PathOf(work)?.ToString() ?? "the simulation"} was reached from another thread. "
+        Fail($"{AkkaInternals.FindPath(work)?.ToString() ?? "the simulation"} was reached from another thread. "
             + "Task.Run, Task.Delay, timeouts of Ask, real I/O, and PipeTo with an unfinished task do not use virtual time");
         return false;
     }
 
     internal void BeforeStep(IRunnable work)
     {
-        _served = work as Mailbox;
+        _currentMailbox = work as Mailbox;
 
         // Akka numbers its system actors per process, not per actor system, so their names differ from run to run.
-        if (AkkaInternals.PathOf(work)?.ToString() is not { } path || path.Contains("/system/", StringComparison.Ordinal)) return;
+        if (AkkaInternals.FindPath(work)?.ToString() is not { } path || path.Contains("/system/", StringComparison.Ordinal)) return;
         Core.Trace.Mix((ulong)Now.Ticks);
         foreach (var letter in path) Core.Trace.Mix(letter);
-        if (Trace is not null) Core.Trace.Note(Now, $"{nameof(TraceKind.Turn)} {path}");
+        if (Trace is not null) Core.Trace.AddUnhashed(Now, $"{nameof(TraceKind.Turn)} {path}");
     }
 
     internal void AfterStep(SimulatedProcess process)
     {
-        if (_served is not null && AkkaInternals.IsWaiting(_served) && !_waiting.Contains(_served)) _waiting.Add(_served);
-        _served = null;
+        if (_currentMailbox is not null && AkkaInternals.IsWaiting(_currentMailbox) && !_suspendedMailboxes.Contains(_currentMailbox)) _suspendedMailboxes.Add(_currentMailbox);
+        _currentMailbox = null;
         if (process.Failure is { } cause)
-            throw Failure($"a timer or scheduled action in {process.System.Name} failed: {cause.Message}", cause);
-        ThrowError();
+            throw CreateFailure($"a timer or scheduled action in {process.System.Name} failed: {cause.Message}", cause);
+        ThrowIfFailed();
         foreach (var (holds, text) in _invariants)
-            if (!holds()) throw Failure($"no longer holds: {text}");
+            if (!holds()) throw CreateFailure($"no longer holds: {text}");
     }
 
-    private static int ByPath(IRunnable left, IRunnable right)
+    private static int CompareByPath(IRunnable left, IRunnable right)
     {
-        var (one, other) = (AkkaInternals.PathOf(left), AkkaInternals.PathOf(right));
+        var (one, other) = (AkkaInternals.FindPath(left), AkkaInternals.FindPath(right));
         var bySystem = string.CompareOrdinal(one?.Address.System, other?.Address.System);
         return bySystem != 0 ? bySystem : Comparer<ActorPath?>.Default.Compare(one, other);
     }
 
     private void Fail(string error) => _error ??= error;
 
-    private void ThrowError()
+    private void ThrowIfFailed()
     {
-        if (_error is { } error) throw Failure(error);
+        if (_error is { } error) throw CreateFailure(error);
     }
 
     private bool Run(Func<bool> isReached, TimeSpan within)
@@ -74,12 +74,12 @@ public sealed partial class ActorSimulation
         try
         {
             var isDone = Core.RunUntil(isReached, within);
-            ThrowError();
+            ThrowIfFailed();
             return isDone;
         }
-        catch (GuaranteeViolationException endless)
+        catch (GuaranteeViolationException violation)
         {
-            throw Failure(endless.Message, endless);
+            throw CreateFailure(violation.Message, violation);
         }
         finally
         {
@@ -87,12 +87,12 @@ public sealed partial class ActorSimulation
         }
     }
 
-    private SimulationFailedException Failure(string what, Exception? cause = null)
+    private SimulationFailedException CreateFailure(string description, Exception? cause = null)
     {
         var text = new StringBuilder();
-        text.AppendLine(FormattableString.Invariant($"seed {Seed}, after {Now.TotalSeconds} s: {what}"));
-        foreach (var mailbox in _waiting.Where(AkkaInternals.IsWaiting))
-            text.AppendLine($"{AkkaInternals.PathOf(mailbox)} waits for a task in an async handler");
+        text.AppendLine(FormattableString.Invariant($"seed {Seed}, after {Now.TotalSeconds} s: {description}"));
+        foreach (var mailbox in _suspendedMailboxes.Where(AkkaInternals.IsWaiting))
+            text.AppendLine($"{AkkaInternals.FindPath(mailbox)} waits for a task in an async handler");
         text.AppendLine("last events:");
         foreach (var line in Core.Trace.Latest) text.AppendLine(line);
         text.Append(FormattableString.Invariant($"to replay it: ActorSimulation.Replay({Seed}, test)"));

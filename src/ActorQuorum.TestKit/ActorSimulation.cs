@@ -23,7 +23,7 @@ public sealed partial class ActorSimulation
     {
         Seed = seed;
         Random = new(unchecked((int)seed));
-        Core = new((ulong)seed) { Order = ByPath, MaxStepsPerMoment = 100_000 };
+        Core = new((ulong)seed) { Order = CompareByPath, MaxStepsPerMoment = 100_000 };
         Network = new(Core, Fail);
         Time = new SystemTime(Core);
     }
@@ -104,7 +104,7 @@ public sealed partial class ActorSimulation
         }
         catch (Exception cause) when (cause is not SimulationFailedException)
         {
-            throw simulation.Failure(cause.Message, cause);
+            throw simulation.CreateFailure(cause.Message, cause);
         }
     }
 
@@ -150,14 +150,14 @@ public sealed partial class ActorSimulation
         RunUntil(() => receiver.Answer is not null, within, $"{actor.Path} answers {question.GetType().Name}");
         return receiver.Answer is T answer
             ? answer
-            : throw Failure($"{actor.Path} answered {receiver.Answer}, which is not a {typeof(T).Name}");
+            : throw CreateFailure($"{actor.Path} answered {receiver.Answer}, which is not a {typeof(T).Name}");
     }
 
     /// <summary>Cuts the network between these systems and all others. Systems on the same side can still reach each other.</summary>
     /// <param name="side">The systems on one side.</param>
     public void Partition(params SimulatedSystem[] side)
     {
-        Note($"partition: {string.Join(", ", side.AsEnumerable())} alone");
+        TraceFault($"partition: {string.Join(", ", side.AsEnumerable())} alone");
         foreach (var inside in side)
         {
             foreach (var outside in Network.Systems.Except(side))
@@ -171,7 +171,7 @@ public sealed partial class ActorSimulation
     /// <summary>Removes all partitions, stops message loss and restores the default latency.</summary>
     public void Heal()
     {
-        Note("the network heals");
+        TraceFault("the network heals");
         Network.Links.Heal();
     }
 
@@ -200,7 +200,7 @@ public sealed partial class ActorSimulation
 
         // An actor may be waiting for a real task. Give that task time to finish, because it then triggers a more helpful error.
         SpinWait.SpinUntil(() => _error is not null, s_grace);
-        ThrowError();
-        throw Failure(FormattableString.Invariant($"did not happen within {timeout.TotalSeconds} s: {text}"));
+        ThrowIfFailed();
+        throw CreateFailure(FormattableString.Invariant($"did not happen within {timeout.TotalSeconds} s: {text}"));
     }
 }

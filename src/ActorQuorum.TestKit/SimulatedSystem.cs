@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit;
 /// <summary>An actor system in an <see cref="ActorSimulation"/>. It can crash and start again under the same name.</summary>
 public sealed class SimulatedSystem
 {
-    private static readonly Config s_above = ConfigurationFactory.ParseString($$"""
+    private static readonly Config s_overrides = ConfigurationFactory.ParseString($$"""
         akka {
           loglevel = INFO
           actor.provider = "{{typeof(SystemRefProvider).FullName}}, {{typeof(SystemRefProvider).Assembly.GetName().Name}}"
@@ -17,7 +17,7 @@ public sealed class SimulatedSystem
         }
         """);
 
-    private static readonly BootstrapSetup s_usualSettings = SimulatedProcess.SetupOf(s_above, ConfigurationFactory.Empty);
+    private static readonly BootstrapSetup s_defaultSettings = SimulatedProcess.CreateSetup(s_overrides, ConfigurationFactory.Empty);
 
     private readonly ActorSimulation _simulation;
     private readonly Action<ActorSystem> _start;
@@ -28,7 +28,7 @@ public sealed class SimulatedSystem
     internal SimulatedSystem(ActorSimulation simulation, string name, long number, Action<ActorSystem> start, Config? config)
     {
         (_simulation, Name, _number, _start) = (simulation, name, number, start);
-        _settings = config is null ? s_usualSettings : SimulatedProcess.SetupOf(s_above, config);
+        _settings = config is null ? s_defaultSettings : SimulatedProcess.CreateSetup(s_overrides, config);
         _clock = new(simulation.Core);
     }
 
@@ -49,7 +49,7 @@ public sealed class SimulatedSystem
     public void Crash()
     {
         if (!IsRunning) return;
-        _simulation.Note($"{Name} crashes");
+        _simulation.TraceFault($"{Name} crashes");
         Process!.Crash();
         _simulation.Forget(Name);
     }
@@ -67,7 +67,7 @@ public sealed class SimulatedSystem
     public void Pause(TimeSpan duration)
     {
         if (!IsRunning) throw new InvalidOperationException($"{Name} cannot be paused: it is not running");
-        _simulation.Note(FormattableString.Invariant($"{Name} pauses for {duration.TotalMilliseconds} ms"));
+        _simulation.TraceFault(FormattableString.Invariant($"{Name} pauses for {duration.TotalMilliseconds} ms"));
         Process!.Pause(duration);
     }
 
@@ -76,11 +76,11 @@ public sealed class SimulatedSystem
 
     internal void Start()
     {
-        _simulation.Note($"{Name} starts");
+        _simulation.TraceFault($"{Name} starts");
         var process = new SimulatedProcess(_simulation.Core, _number, _clock, name: Name, settings: _settings)
         {
             Accepts = _simulation.Accepts,
-            Serving = _simulation.BeforeStep,
+            BeforeMailboxRuns = _simulation.BeforeStep,
         };
         process.Stepped = () => _simulation.AfterStep(process);
         Process = process;

@@ -2,4 +2,4 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit;
 
-internal sealed record SimulationReport(ulong Seed, ulong TraceHash, TimeSpan Virtual, long Steps, CoverageCounts Reached);
+internal sealed record SimulationReport(ulong Seed, ulong TraceHash, TimeSpan VirtualTime, long Steps, CoverageCounts Coverage);

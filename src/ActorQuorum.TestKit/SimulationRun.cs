@@ -51,7 +51,7 @@ internal sealed class SimulationRun
     private readonly CompactionOptions? _compaction;
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
     private readonly List<SimulatedClient> _clients = [];
-    private readonly List<SimulatedLeaseClient> _holders = [];
+    private readonly List<SimulatedLeaseClient> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
     private int _compactions;
 
@@ -106,9 +106,9 @@ internal sealed class SimulationRun
             _clients[^1].Start();
         }
 
-        if (_options.Leases) HoldLeases();
+        if (_options.Leases) StartLeaseClients();
         StartWatchers();
-        if (_options.Snapshots) DisturbSnapshots();
+        if (_options.Snapshots) EnableSnapshotFaults();
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
         var nemesis = new Nemesis(Cluster, _options.Seed, AllowedFaults);
         Faults = nemesis.Faults;
@@ -119,7 +119,7 @@ internal sealed class SimulationRun
         (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
         Settle();
         RequireLinearizable(cancellationToken);
-        return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Reached);
+        return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
     }
 
     /// <summary>
@@ -139,10 +139,10 @@ internal sealed class SimulationRun
         if (random.Below(2) == 0) return WithSegments;
         var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);
         var window = 1 + (int)random.Below(MaxSmallWindow);
-        var applies = 1 + (int)random.Below(MaxSmallWindow);
+        var applyWindow = 1 + (int)random.Below(MaxSmallWindow);
         return node => WithSegments(node) with
         {
-            Limits = node.Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applies },
+            Limits = node.Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applyWindow },
         };
     }
 
@@ -176,21 +176,21 @@ internal sealed class SimulationRun
         };
     }
 
-    private void HoldLeases()
+    private void StartLeaseClients()
     {
         var random = new SplitMix64(_options.Seed ^ 0x1EA5_E000);
         for (var number = 1; number <= LeaseHolders; number++)
         {
-            _holders.Add(new SimulatedLeaseHolder(Cluster, random, number));
-            _holders[^1].Start();
+            _leaseClients.Add(new SimulatedLeaseHolder(Cluster, random, number));
+            _leaseClients[^1].Start();
         }
 
         // The lock clients have their own random stream, so that they do not affect the choices of the lease holders.
-        var turns = new SplitMix64(_options.Seed ^ 0x10C4_5000);
+        var lockRandom = new SplitMix64(_options.Seed ^ 0x10C4_5000);
         for (var number = 1; number <= LockClients; number++)
         {
-            _holders.Add(new SimulatedLockClient(Cluster, turns, number));
-            _holders[^1].Start();
+            _leaseClients.Add(new SimulatedLockClient(Cluster, lockRandom, number));
+            _leaseClients[^1].Start();
         }
     }
 
@@ -205,7 +205,7 @@ internal sealed class SimulationRun
         }
     }
 
-    private void DisturbSnapshots()
+    private void EnableSnapshotFaults()
     {
         var random = new SplitMix64(_options.Seed ^ 0xD157_0BED);
         Cluster.Network.SnapshotCutPerThousand = (int)random.Below(MaxSnapshotCuts);
@@ -235,9 +235,9 @@ internal sealed class SimulationRun
         {
             Cluster.RunUntilLeader(SettleSeconds);
             foreach (var client in _clients) client.IsStopped = true;
-            foreach (var holder in _holders) holder.IsStopped = true;
+            foreach (var holder in _leaseClients) holder.IsStopped = true;
             Cluster.RunUntil(
-                () => _clients.TrueForAll(client => !client.IsBusy) && _holders.TrueForAll(holder => !holder.IsBusy),
+                () => _clients.TrueForAll(client => !client.IsBusy) && _leaseClients.TrueForAll(holder => !holder.IsBusy),
                 "every request has ended", SettleSeconds);
             if (_options.Leases)
                 Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
@@ -247,20 +247,20 @@ internal sealed class SimulationRun
             Cluster.RunUntil(() => Cluster.Members.All(node => node.CanVote), "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
-            foreach (var watcher in _watchers) watcher.Hurry();
+            foreach (var watcher in _watchers) watcher.StartCatchingUp();
             Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
 
             // The cluster may have compacted the history in the meantime.
             Cluster.RunUntilConverged(SettleSeconds);
         }
-        catch (TimeoutException late)
+        catch (TimeoutException timeout)
         {
-            throw new GuaranteeViolationException("Liveness", late.Message);
+            throw new GuaranteeViolationException("Liveness", timeout.Message);
         }
 
         var keys = Cluster.Members.SelectMany(node => node.Content.Keys);
-        if (keys.FirstOrDefault(key => key.StartsWith(SimulatedLeaseHolder.KeyPrefix, StringComparison.Ordinal)) is { } left)
-            throw new GuaranteeViolationException("LeaseTakesItsKeys", $"the key '{left}' exists, but no lease does");
+        if (keys.FirstOrDefault(key => key.StartsWith(SimulatedLeaseHolder.KeyPrefix, StringComparison.Ordinal)) is { } orphanedKey)
+            throw new GuaranteeViolationException("LeaseTakesItsKeys", $"the key '{orphanedKey}' exists, but no lease does");
         var contents = Cluster.Members
             .Select(node => string.Join(' ', node.Content.OrderBy(pair => pair.Key, StringComparer.Ordinal)))
             .Distinct().ToArray();

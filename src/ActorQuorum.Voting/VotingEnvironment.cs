@@ -23,7 +23,7 @@ internal sealed class VotingEnvironment : IAsyncDisposable
     {
         _system = system;
         _peers = new(system, peers, logger);
-        Actors = new(system, time, Lifetime, StartDisk) { DispatcherOf = NodeDispatchers.Of };
+        Actors = new(system, time, Lifetime, StartDisk) { GetDispatcher = NodeDispatchers.GetPath };
     }
 
     /// <summary>Completes on shutdown or on the first failure.</summary>
@@ -38,21 +38,21 @@ internal sealed class VotingEnvironment : IAsyncDisposable
     /// <see cref="Open"/> is called.
     /// </summary>
     public static async Task<VotingEnvironment> StartAsync(
-        VotingNodeOptions options, VotingMember self, Socket listening, TimeProvider time, ILoggerFactory loggers,
+        VotingNodeOptions options, VotingMember self, Socket listener, TimeProvider time, ILoggerFactory loggers,
         CancellationToken cancellationToken)
     {
         // Akka blocks while it starts.
         var system = await Task.Run(() => NodeSystem.Create(new()
         {
             Address = new(self.Host, self.Port),
-            Listening = listening,
+            ListeningSocket = listener,
             IsInsecure = options.HasInsecurePeers,
             Runtime = options.Runtime,
             Limits = new() { FrameSizeBytes = VotingPeers.FrameSizeBytes },
             Akka = options.Akka,
             Loggers = loggers,
         }), cancellationToken).ConfigureAwait(false);
-        var peers = VotingPeers.OptionsOf(VotingStart.ClusterIdOf(options.ClusterName), self, time);
+        var peers = VotingPeers.CreateOptions(VotingStartup.GetClusterId(options.ClusterName), self, time);
         return new(system, peers, time, loggers.CreateLogger("ActorQuorum.Transport"));
     }
 

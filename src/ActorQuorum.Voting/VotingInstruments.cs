@@ -10,9 +10,9 @@ internal sealed class VotingInstruments : IDisposable
 {
     private readonly Meter _meter;
 
-    public VotingInstruments(object scope, VotingView view, DiscoveryTally tally)
+    public VotingInstruments(object scope, VotingView view, DiscoveryCounters tally)
     {
-        _meter = NodeInstruments.MeterOf(NodeInstruments.MeterName, scope, view.Status.Name);
+        _meter = NodeInstruments.CreateMeter(NodeInstruments.MeterName, scope, view.Status.Name);
         Gauge(
             "actorquorum.voting.master", "{node}", "1 while this node is the master.",
             () => view.Status.Role == VotingRole.Master ? 1 : 0);
@@ -27,17 +27,17 @@ internal sealed class VotingInstruments : IDisposable
             "actorquorum.discovery.dropped", "{datagram}", "Announcements that were dropped because too many were waiting.",
             () => tally.Dropped);
         _meter.CreateObservableCounter(
-            "actorquorum.discovery.datagrams", () => DatagramsOf(tally), "{datagram}",
+            "actorquorum.discovery.datagrams", () => MeasureDatagrams(tally), "{datagram}",
             "Datagrams received on the broadcast port, by result.");
     }
 
     public void Dispose() => _meter.Dispose();
 
-    private static IEnumerable<Measurement<long>> DatagramsOf(DiscoveryTally tally) =>
+    private static IEnumerable<Measurement<long>> MeasureDatagrams(DiscoveryCounters tally) =>
         Enum.GetValues<AnnouncementVerdict>().Select(verdict => new Measurement<long>(
-            tally.Received(verdict), new KeyValuePair<string, object?>("verdict", Shown(verdict))));
+            tally.Received(verdict), new KeyValuePair<string, object?>("verdict", ToTagValue(verdict))));
 
-    private static string Shown(AnnouncementVerdict verdict) => verdict switch
+    private static string ToTagValue(AnnouncementVerdict verdict) => verdict switch
     {
         AnnouncementVerdict.Taken => "taken",
         AnnouncementVerdict.Own => "own",

@@ -38,7 +38,7 @@ public sealed class VotingNode : IAsyncDisposable
         _ending = ending;
         _roles = roles;
         _logger = logger;
-        _instruments = new(this, actors.View, discovery.Tally);
+        _instruments = new(this, actors.View, discovery.Counters);
         _closed = Task.Run(CloseAtEndAsync);
     }
 
@@ -65,9 +65,9 @@ public sealed class VotingNode : IAsyncDisposable
         VotingNodeOptions options, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
-        VotingStart.Check(options);
+        VotingStartup.Check(options);
         RoleScripts.Check(options.Roles);
-        var started = new StartedParts();
+        var started = new StartedComponents();
         try
         {
             return await StartAsync(options, loggers ?? NullLoggerFactory.Instance, started, cancellationToken).ConfigureAwait(false);
@@ -120,30 +120,30 @@ public sealed class VotingNode : IAsyncDisposable
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
     private static async Task<VotingNode> StartAsync(
-        VotingNodeOptions options, ILoggerFactory loggers, StartedParts started, CancellationToken cancellationToken)
+        VotingNodeOptions options, ILoggerFactory loggers, StartedComponents started, CancellationToken cancellationToken)
     {
         var time = NodeTime.Instance;
         var logger = loggers.CreateLogger("ActorQuorum.Node");
         var peerLogger = loggers.CreateLogger("ActorQuorum.Transport");
-        var clusterId = VotingStart.ClusterIdOf(options.ClusterName);
+        var clusterId = VotingStartup.GetClusterId(options.ClusterName);
         var ending = new TaskCompletionSource<VotingStop?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var epochs = started.Add(VotingStart.OpenEpochs(options, new LocalFileSystem(), clusterId));
-        if (options.DataDirectory is { } directory && PrivateFiles.FindExposure(directory) is { } exposure)
+        var epochs = started.Add(VotingStartup.OpenEpochs(options, new LocalFileSystem(), clusterId));
+        if (options.DataDirectory is { } directory && PrivateFiles.GetPermissionWarning(directory) is { } exposure)
             logger.LogWarning("{Warning}", exposure);
 
         // The port is part of the node's address, so it must be known before the actor system starts.
-        var listening = started.Add(await VotingStart.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
-        var self = VotingStart.SelfOf(options, (IPEndPoint)listening.LocalEndPoint!, time);
+        var listener = started.Add(await VotingStartup.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
+        var self = VotingStartup.CreateSelf(options, (IPEndPoint)listener.LocalEndPoint!, time);
         var environment = started.Add(
-            await VotingEnvironment.StartAsync(options, self, listening, time, loggers, cancellationToken).ConfigureAwait(false));
+            await VotingEnvironment.StartAsync(options, self, listener, time, loggers, cancellationToken).ConfigureAwait(false));
         var roles = started.Add(
-            RoleScripts.Of(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
+            RoleScripts.Create(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
-        var broadcast = new UdpBroadcast(VotingStart.BroadcastOf(options), time, peerLogger, throttle);
+        var broadcast = new UdpBroadcast(VotingStartup.GetBroadcastEndPoint(options), time, peerLogger, throttle);
         var discovery = started.Add(new NodeDiscovery(broadcast, clusterId, self, peerLogger, throttle));
         var actors = VotingActors.Start(environment.Actors, new()
         {
-            Options = VotingStart.CoreOptionsOf(options, self),
+            Options = VotingStartup.ToCoreOptions(options, self),
             Epochs = epochs,
             Peers = environment.Peers,
             Discovery = discovery,
@@ -154,10 +154,10 @@ public sealed class VotingNode : IAsyncDisposable
             Stopped = stop => ending.TrySetResult(stop),
         });
         environment.Open(actors);
-        discovery.Start(actors.Find);
+        discovery.Start(actors.OnDiscovered);
         logger.LogInformation(
             "{Node} listens at {Address}, and looks for other nodes at {Broadcast}",
-            self.Name, PeerContact.AddressOf(self).Address, VotingStart.BroadcastOf(options));
+            self.Name, PeerContact.GetAddress(self).Address, VotingStartup.GetBroadcastEndPoint(options));
         return new(environment, actors, discovery, epochs, ending, roles, logger);
     }
 
@@ -175,7 +175,7 @@ public sealed class VotingNode : IAsyncDisposable
         try
         {
             await _discovery.DisposeAsync().ConfigureAwait(false);
-            if (!_environment.Lifetime.IsOver) await StopEpochsAsync().ConfigureAwait(false);
+            if (!_environment.Lifetime.HasEnded) await StopEpochsAsync().ConfigureAwait(false);
             await _environment.DisposeAsync().ConfigureAwait(false);
         }
         finally

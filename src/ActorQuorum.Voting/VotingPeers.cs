@@ -14,7 +14,7 @@ internal static class VotingPeers
     /// <summary>The minimum interval between identical warnings about a node.</summary>
     public static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(10);
 
-    public static PeerOptions OptionsOf(ulong clusterId, VotingMember self, TimeProvider time) => new()
+    public static PeerOptions CreateOptions(ulong clusterId, VotingMember self, TimeProvider time) => new()
     {
         ClusterId = clusterId,
         Self = self.Id,

@@ -5,13 +5,13 @@ namespace ActorQuorum.Voting;
 /// <summary>Translates role changes for the role scripts. The class is stateful and must receive every change in order.</summary>
 internal sealed class VotingScripts
 {
-    private Fence _beganUnder;
+    private Fence _tenureStart;
 
     /// <summary>Returns the node's role after a change. A master that only raises its epoch does not begin a new tenure.</summary>
-    public ScriptRole RoleAt(VotingRoleChange change)
+    public ScriptRole ToScriptRole(VotingRoleChange change)
     {
-        var fence = Fence.OfEpoch(change.Formation, change.Epoch);
-        if (change is not { Previous: VotingRole.Master, Role: VotingRole.Master }) _beganUnder = fence;
-        return new(change.Role == VotingRole.Master, change.Master ?? "", fence) { BeganUnder = _beganUnder };
+        var fence = Fence.FromEpoch(change.Formation, change.Epoch);
+        if (change is not { Previous: VotingRole.Master, Role: VotingRole.Master }) _tenureStart = fence;
+        return new(change.Role == VotingRole.Master, change.Master ?? "", fence) { InitialFence = _tenureStart };
     }
 }

@@ -25,10 +25,10 @@ public static class ProcessorCalls
         var result = await node.ProposeAsync(ProcessFields.Encode(name, payload.Span), cancellationToken).ConfigureAwait(false);
         return result.IsSuccess
             ? result.Payload
-            : throw new QuorumException(ErrorOf(result.Code), result.Error ?? "the command was refused without a reason");
+            : throw new QuorumException(ToError(result.Code), result.Error ?? "the command was refused without a reason");
     }
 
-    private static QuorumError ErrorOf(int code) => code switch
+    private static QuorumError ToError(int code) => code switch
     {
         ProcessorRefusal.UnknownCode => QuorumError.UnknownProcessor,
         ProcessorRefusal.FailedCode => QuorumError.ProcessorFailed,

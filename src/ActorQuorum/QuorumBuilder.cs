@@ -8,7 +8,7 @@ public sealed class QuorumBuilder
 {
     private readonly Dictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
-    internal bool IsHostStoppedToo { get; private set; }
+    internal bool StopsHostOnFailure { get; private set; }
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
@@ -27,10 +27,10 @@ public sealed class QuorumBuilder
         ArgumentNullException.ThrowIfNull(handler);
         if (ProcessorSet.ValidateName(name) is { } why) throw new ArgumentException(why, nameof(name));
         if (_processors.ContainsKey(name)) throw new ArgumentException($"The processor '{name}' was already added.", nameof(name));
-        if (_processors.Count == ProcessorSet.CountLimit)
+        if (_processors.Count == ProcessorSet.MaxCount)
         {
             throw new InvalidOperationException(
-                $"A node can have at most {ProcessorSet.CountLimit} processors, so '{name}' was not added. "
+                $"A node can have at most {ProcessorSet.MaxCount} processors, so '{name}' was not added. "
                 + "Handle several kinds of commands in one processor.");
         }
 
@@ -42,7 +42,7 @@ public sealed class QuorumBuilder
     /// <returns>This builder.</returns>
     public QuorumBuilder StopHostWhenNodeFails()
     {
-        IsHostStoppedToo = true;
+        StopsHostOnFailure = true;
         return this;
     }
 

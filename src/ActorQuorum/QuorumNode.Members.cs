@@ -13,7 +13,7 @@ public sealed partial class QuorumNode : IMembershipNode
 {
     private static readonly TimeSpan s_attachTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum that the log can store (<see cref="ByteReader.Milliseconds"/>).</summary>
+    /// <summary>The maximum that the log can store (<see cref="ByteReader.ReadMilliseconds"/>).</summary>
     private static readonly TimeSpan s_maxAttachTimeout = TimeSpan.FromDays(365);
 
     /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
@@ -26,10 +26,10 @@ public sealed partial class QuorumNode : IMembershipNode
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
         IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
-        var most = timeout ?? s_attachTimeout;
-        ArgumentOutOfRangeException.ThrowIfLessThan(most, TimeSpan.FromMilliseconds(1), nameof(timeout));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(most, s_maxAttachTimeout, nameof(timeout));
-        return ChangeMembersAsync(new AttachMembers([.. Named(newcomers)], most), cancellationToken);
+        var catchUpTimeout = timeout ?? s_attachTimeout;
+        ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(catchUpTimeout, s_maxAttachTimeout, nameof(timeout));
+        return ChangeMembersAsync(new AttachMembers([.. ToNewcomers(newcomers)], catchUpTimeout), cancellationToken);
     }
 
     /// <summary>Adds learners, which replicate the log but cannot vote until they are promoted.</summary>
@@ -39,7 +39,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
         IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
-        ChangeMembersAsync(new AddLearners([.. Named(newcomers)]), cancellationToken);
+        ChangeMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), cancellationToken);
 
     /// <summary>Turns learners that have caught up into voters.</summary>
     /// <param name="members">The members.</param>
@@ -48,7 +48,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
         IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
-        ChangeMembersAsync(new PromoteMembers(Known(members)), cancellationToken);
+        ChangeMembersAsync(new PromoteMembers(ToMemberIds(members)), cancellationToken);
 
     /// <summary>Removes members in a single change. Their processes keep running, but refuse requests, until you stop them.</summary>
     /// <param name="members">The members.</param>
@@ -57,7 +57,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> DetachAsync(
         IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
-        ChangeMembersAsync(new DetachMembers(Known(members)), cancellationToken);
+        ChangeMembersAsync(new DetachMembers(ToMemberIds(members)), cancellationToken);
 
     /// <summary>Changes the name or the addresses of a member.</summary>
     /// <param name="member">The member.</param>
@@ -67,7 +67,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, NewMember contact, CancellationToken cancellationToken = default)
     {
-        var change = new UpdateContact(member, Checked(contact, isAdded: false));
+        var change = new UpdateContact(member, ToValidContact(contact, isAdded: false));
         if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
             throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
         return ChangeMembersAsync(change, cancellationToken);
@@ -78,31 +78,31 @@ public sealed partial class QuorumNode : IMembershipNode
         MembershipChange change, CancellationToken cancellationToken = default)
     {
         var command = change.Encode();
-        using var place = Enter(command, cancellationToken);
+        using var permit = Admit(command, cancellationToken);
         using var request = _instance.Ask(RequestKind.Change, Consistency.Linearizable, command, null, cancellationToken);
         var answer = await request.Task.ConfigureAwait(false);
         if (!MembershipEncoding.TryDecode(answer.Result!.Payload.Span, out var membership))
             throw Refused(
                 QuorumError.OutcomeUnknown,
                 "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");
-        return [.. membership.Members.Select(_instance.Actors.View.MemberOf).OrderBy(member => member.Name, StringComparer.Ordinal)];
+        return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
-    private IEnumerable<Newcomer> Named(IReadOnlyCollection<NewMember> newcomers)
+    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<NewMember> newcomers)
     {
         ArgumentNullException.ThrowIfNull(newcomers);
         if (newcomers.Count > Membership.MaxMembers)
             throw Refused(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
         foreach (var newcomer in newcomers)
         {
-            var contact = Checked(newcomer, isAdded: true);
+            var contact = ToValidContact(newcomer, isAdded: true);
             if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
                 throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
-            yield return new(ClusterIdentity.IdOf(_options.ClusterName, contact.Name, contact.Peer), contact);
+            yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.Peer), contact);
         }
     }
 
-    private ImmutableArray<MemberId> Known(IReadOnlyCollection<MemberId> members)
+    private ImmutableArray<MemberId> ToMemberIds(IReadOnlyCollection<MemberId> members)
     {
         ArgumentNullException.ThrowIfNull(members);
         return members.Count <= Membership.MaxMembers
@@ -113,7 +113,7 @@ public sealed partial class QuorumNode : IMembershipNode
     }
 
     /// <summary>Applies the same rules as the configuration file, so that no invalid name or address ever reaches the log.</summary>
-    private static MemberContact Checked(NewMember member, bool isAdded)
+    private static MemberContact ToValidContact(NewMember member, bool isAdded)
     {
         ArgumentNullException.ThrowIfNull(member);
         if (member.Name.Length > 0 && MembersReader.ValidateName(member.Name) is { } why)

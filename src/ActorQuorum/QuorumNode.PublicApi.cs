@@ -134,11 +134,11 @@ public sealed partial class QuorumNode
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return new LeaderWork(work, DelayOfWork, _services.Time).RunAsync(RoleChanges, cancellationToken);
+        return new LeaderWork(work, GetLeaderWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
 
     /// <summary>How long a partitioned former leader can take to notice that it has lost leadership.</summary>
-    private TimeSpan DelayOfWork() => Members.Count > 1 ? _options.Election.Timeout * 2 : TimeSpan.Zero;
+    private TimeSpan GetLeaderWorkDelay() => Members.Count > 1 ? _options.Election.Timeout * 2 : TimeSpan.Zero;
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

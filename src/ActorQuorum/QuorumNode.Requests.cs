@@ -29,7 +29,7 @@ public sealed partial class QuorumNode : IBatchedNode
     private async Task<CommandResult> ProposeAsync(
         ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
-        using var place = Enter(command, cancellationToken);
+        using var permit = Admit(command, cancellationToken);
         using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, batches, cancellationToken);
         return (await request.Task.ConfigureAwait(false)).Result!;
     }
@@ -38,7 +38,7 @@ public sealed partial class QuorumNode : IBatchedNode
         ReadOnlyMemory<byte> query, Consistency consistency, AnswerBatches? batches, CancellationToken cancellationToken)
     {
         var kind = Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query;
-        using var place = Enter(query, cancellationToken);
+        using var permit = Admit(query, cancellationToken);
         using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
         var answer = await request.Task.ConfigureAwait(false);
         return answer.Result ?? answer.View!.Query(query);

@@ -65,7 +65,7 @@ public sealed partial class QuorumNode : ISoloNode
     /// <exception cref="QuorumException">The node is stopping, or another solo or reset operation is in progress.</exception>
     /// <exception cref="IOException">The data directory could not be changed. See <see cref="SoloAsync"/>.</exception>
     public Task ResetAsync(CancellationToken cancellationToken = default) =>
-        RestartAsync(ShutdownReason.Reset, ValidateReset, Forget, cancellationToken);
+        RestartAsync(ShutdownReason.Reset, ValidateReset, Reset, cancellationToken);
 
     /// <summary>Deletes this node's damaged state, so that it receives the leader's state.</summary>
     internal async Task RepairAsync()
@@ -110,34 +110,34 @@ public sealed partial class QuorumNode : ISoloNode
             : null;
     }
 
-    private void MakeSolo(OfflineNodeStore stopped)
+    private void MakeSolo(OfflineNodeStore store)
     {
-        var (before, held) = (stopped.Identity.ClusterId, stopped.Read());
-        var identity = stopped.MakeSolo(held, NewIncarnation, NewId, _services.Time.GetUtcNow());
+        var (before, stored) = (store.Identity.ClusterId, store.Read());
+        var identity = store.MakeSolo(stored, NewIncarnation, NewId, _services.Time.GetUtcNow());
         _services.Logger.LogWarning(
             "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
             + "It keeps its entries up to {Index}, and continues in term {Term} or later",
-            _options.Name, before, identity.ClusterId, held.LastIndex, Math.Max(held.Term, held.LastTerm) + 1);
+            _options.Name, before, identity.ClusterId, stored.LastIndex, Math.Max(stored.Term, stored.LastTerm) + 1);
     }
 
-    private void Forget(OfflineNodeStore stopped)
+    private void Reset(OfflineNodeStore store)
     {
-        var before = stopped.Identity.ClusterId;
-        stopped.Reset(NewIncarnation);
-        _services.Tally.ForgetLog();
+        var before = store.Identity.ClusterId;
+        store.Reset(NewIncarnation);
+        _services.Tally.ResetCommitIndex();
         _services.Logger.LogWarning(
             "{Node} was reset: its data from cluster {Before:x16} has been deleted. "
             + "It belongs to cluster {Cluster:x16} again, and cannot vote until that cluster accepts its new data directory",
-            _options.Name, before, stopped.Identity.ConfiguredAs);
+            _options.Name, before, store.Identity.ConfiguredClusterId);
     }
 
-    private void Repair(OfflineNodeStore stopped)
+    private void Repair(OfflineNodeStore store)
     {
-        stopped.Repair(NewIncarnation);
-        _services.Tally.ForgetLog();
+        store.Repair(NewIncarnation);
+        _services.Tally.ResetCommitIndex();
         _services.Logger.LogWarning(
             "{Node} deleted its damaged state. It cannot vote until cluster {Cluster:x16} accepts its new data directory",
-            _options.Name, stopped.Identity.ClusterId);
+            _options.Name, store.Identity.ClusterId);
     }
 
     private ulong NewIncarnation() => NewIncarnation(_services.Time);
@@ -146,7 +146,7 @@ public sealed partial class QuorumNode : ISoloNode
     private async Task RestartAsync(
         ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken)
     {
-        ProcessorRun.RefuseWithin();
+        ProcessorRun.ThrowIfInHandler();
         cancellationToken.ThrowIfCancellationRequested();
         if (IsStopping) throw Refused(QuorumError.Stopped, "the node is stopping");
         if (!await _restartGate.WaitAsync(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
@@ -155,7 +155,7 @@ public sealed partial class QuorumNode : ISoloNode
         {
             if (validate() is { } why) throw new InvalidOperationException(why);
             await EndInstanceAsync(reason).ConfigureAwait(false);
-            var failure = await Task.Run(() => FailureOf(work), CancellationToken.None).ConfigureAwait(false);
+            var failure = await Task.Run(() => TryChangeStore(work), CancellationToken.None).ConfigureAwait(false);
             await StartAfterChangeAsync(failure).ConfigureAwait(false);
         }
         finally
@@ -176,24 +176,24 @@ public sealed partial class QuorumNode : ISoloNode
     {
         var instance = _instance;
         if (Role == Role.Leader && Members.Count > 1) await instance.HandOverAsync(s_handOverTimeout).ConfigureAwait(false);
-        instance.BeginToEnd(reason);
+        instance.BeginShutdown(reason);
         NotifyRoleReaders();
-        _services.Roles.Hear(new ScriptRole(false, "", Fence.OfTerm(Status.Term)));
-        await instance.EndAsync(reason).ConfigureAwait(false);
+        _services.Roles.ReportRole(new ScriptRole(false, "", Fence.FromTerm(Status.Term)));
+        await instance.ShutDownAsync(reason).ConfigureAwait(false);
         if (instance.Completion.Exception?.InnerException is not { } cause) return;
         instance.MarkAsLast();
         throw new QuorumException(
             QuorumError.Stopped, $"the node failed before the restart, and its data is unchanged: {cause.Message}", cause);
     }
 
-    private Exception? FailureOf(Action<OfflineNodeStore> work)
+    private Exception? TryChangeStore(Action<OfflineNodeStore> work)
     {
         // With in-memory storage, the next instance starts empty anyway, as if it had been reset.
         if (_options.Storage == StorageKind.Memory) return null;
         try
         {
-            using var stopped = OfflineNodeStore.Open(_services.Files, _options);
-            work(stopped);
+            using var store = OfflineNodeStore.Open(_services.Files, _options);
+            work(store);
             return null;
         }
 #pragma warning disable CA1031 // The node must start again after any failure, because callers wait for it.
@@ -223,11 +223,11 @@ public sealed partial class QuorumNode : ISoloNode
         {
             _instance.MarkAsLast();
             var reason = failure is null ? cause.Message : $"{failure.Message} {cause.Message}";
-            var lastWord = new IOException($"{_options.Name} could not restart: {reason}", failure ?? cause);
+            var restartFailure = new IOException($"{_options.Name} could not restart: {reason}", failure ?? cause);
 
             // Awaiting this would deadlock, because stopping waits for this method to return.
-            _ = FailAsync(lastWord);
-            throw lastWord;
+            _ = FailAsync(restartFailure);
+            throw restartFailure;
         }
 
         if (failure is null) return;

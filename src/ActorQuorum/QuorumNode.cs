@@ -56,8 +56,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     internal static async Task<QuorumNode> StartAsync(
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
-        RefuseConstant(options);
-        var roles = RoleScripts.Of(
+        ThrowIfConstantElection(options);
+        var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles);
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
@@ -97,7 +97,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     /// <returns>A task that completes when everything is closed.</returns>
     public Task StopAsync()
     {
-        lock (_stopGate) return _stopping ??= Stop();
+        lock (_stopGate) return _stopping ??= StopCoreAsync();
     }
 
     /// <inheritdoc/>
@@ -118,7 +118,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     /// <summary>Returns a random number, for example for a cluster id.</summary>
     internal static ulong NewId() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    private static void RefuseConstant(NodeOptions options)
+    private static void ThrowIfConstantElection(NodeOptions options)
     {
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
@@ -127,9 +127,9 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         }
     }
 
-    private Admission.Place Enter(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    private Admission.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
-        ProcessorRun.RefuseWithin();
+        ProcessorRun.ThrowIfInHandler();
         if (payload.Length > _options.Limits.RequestSizeBytes)
             throw Refused(
                 QuorumError.TooLarge, $"a request of {payload.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
@@ -139,11 +139,11 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
     private QuorumException Refused(QuorumError error, string message)
     {
-        _services.Tally.Failed(error);
+        _services.Tally.RecordFailure(error);
         return new QuorumException(error, message);
     }
 
-    private async Task Stop()
+    private async Task StopCoreAsync()
     {
         // Wait for any restart in progress. The gate is never released, so no new instance can start.
         await _restartGate.WaitAsync().ConfigureAwait(false);
@@ -151,9 +151,9 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
         // Give up leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
         _ended.TrySetResult();
-        instance.BeginToEnd(ShutdownReason.Stop);
+        instance.BeginShutdown(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
-        await instance.EndAsync(ShutdownReason.Stop).ConfigureAwait(false);
+        await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
         instance.MarkAsLast();
         _instruments?.Dispose();
 
@@ -167,7 +167,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     {
         var instance = await NodeInstance.StartAsync(
             _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
-            isNext: _instance is not null, cancellationToken).ConfigureAwait(false);
+            isRestart: _instance is not null, cancellationToken).ConfigureAwait(false);
         _instance = instance;
         _ = WatchAsync(instance);
 

@@ -30,7 +30,7 @@ internal static class AttackBenchmark
     {
         using var cluster = new QuorumProcesses();
         await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        var leader = await cluster.FindLeaderAsync();
         var (address, process) = (cluster.Endpoints[leader], cluster.Processes[leader]!);
         using (var endpoint = new Endpoint(address))
         {
@@ -49,7 +49,7 @@ internal static class AttackBenchmark
         Report.Line($"{sent} transactions were sent");
     }
 
-    private static async Task MeasureAsync(string what, string address, OwnProcess node, Func<CancellationToken, Task> attack, TimeSpan? longest = null)
+    private static async Task MeasureAsync(string what, string address, ChildProcess node, Func<CancellationToken, Task> attack, TimeSpan? longest = null)
     {
         using var stop = new CancellationTokenSource(longest ?? s_duration);
         var honest = new OtherClient(address, node);
@@ -137,7 +137,7 @@ internal static class AttackBenchmark
     }
 
     /// <summary>A client that puts small keys, and connects again now and then.</summary>
-    private sealed class OtherClient(string address, OwnProcess node)
+    private sealed class OtherClient(string address, ChildProcess node)
     {
         private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(10);
         private const int PutsPerConnection = 20;

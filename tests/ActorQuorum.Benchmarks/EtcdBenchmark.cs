@@ -27,17 +27,17 @@ internal static class EtcdBenchmark
         Report.Line($"| --- | --- | --- | --- | --- | --- | --- | --- |");
         foreach (var (kind, clients) in Loads.Where(load => only is null || load.Kind == only))
         {
-            var (etcd, own) = (new List<LoadResult>(), new List<LoadResult>());
+            var (etcd, quorum) = (new List<LoadResult>(), new List<LoadResult>());
             for (var round = 0; round < rounds; round++)
             {
                 etcd.Add(await MeasureAsync(new EtcdProcesses(), kind, clients));
-                own.Add(await MeasureAsync(new QuorumProcesses(), kind, clients));
+                quorum.Add(await MeasureAsync(new QuorumProcesses(), kind, clients));
             }
 
-            double[] ratios = [.. etcd.Zip(own, (theirs, ours) => Rate(ours) / Rate(theirs))];
+            double[] ratios = [.. etcd.Zip(quorum, (theirs, ours) => Rate(ours) / Rate(theirs))];
             Report.Line(
-                $"| {kind} | {clients} | {Rates(etcd)} | {Rates(own)} | ",
-                $"{Report.Join(ratios, "0.00")} | {Report.Median(ratios):0.00} | {Tails(etcd)} | {Tails(own)} |");
+                $"| {kind} | {clients} | {FormatRates(etcd)} | {FormatRates(quorum)} | ",
+                $"{Report.Join(ratios, "0.00")} | {Report.Median(ratios):0.00} | {FormatP99(etcd)} | {FormatP99(quorum)} |");
         }
     }
 
@@ -68,14 +68,14 @@ internal static class EtcdBenchmark
         }
     }
 
-    private static double Rate(LoadResult result) => result.Counts.All().Count / result.Elapsed.TotalSeconds;
+    private static double Rate(LoadResult result) => result.Counts.GetAllLatencies().Count / result.Elapsed.TotalSeconds;
 
-    private static string Rates(List<LoadResult> results) =>
+    private static string FormatRates(List<LoadResult> results) =>
         $"{Report.Join([Report.Median(results.Select(Rate))], "0")} ({Report.Join(results.Select(Rate), "0")})";
 
-    private static string Tails(List<LoadResult> results)
+    private static string FormatP99(List<LoadResult> results)
     {
-        double[] tails = [.. results.Select(result => result.Counts.All().Percentile(0.99) / 1000.0)];
+        double[] tails = [.. results.Select(result => result.Counts.GetAllLatencies().Percentile(0.99) / 1000.0)];
         return $"{Report.Join([Report.Median(tails)], "0.0")} ({Report.Join(tails, "0.0")})";
     }
 }

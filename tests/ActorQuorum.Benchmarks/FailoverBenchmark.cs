@@ -17,16 +17,16 @@ internal static class FailoverBenchmark
         await cluster.StartAsync();
         for (var kill = 0; kill < kills; kill++)
         {
-            var leader = await cluster.LeaderAsync();
-            var others = Enumerable.Range(0, 3).Where(i => i != leader).Select(i => new Endpoint(cluster.Endpoints[i])).ToArray();
-            foreach (var other in others) await ThreeProcesses.PutAsync(other, "before", Timeout);
+            var leader = await cluster.FindLeaderAsync();
+            var survivors = Enumerable.Range(0, 3).Where(i => i != leader).Select(i => new Endpoint(cluster.Endpoints[i])).ToArray();
+            foreach (var other in survivors) await ThreeProcesses.PutAsync(other, "before", Timeout);
             cluster.Kill(leader);
-            seconds.Add(await UntilWrittenAsync(others));
-            foreach (var other in others) other.Dispose();
+            seconds.Add(await MeasureTimeToWriteAsync(survivors));
+            foreach (var other in survivors) other.Dispose();
             cluster.Start(leader);
-            using (var back = new Endpoint(cluster.Endpoints[leader]))
+            using (var restartedNode = new Endpoint(cluster.Endpoints[leader]))
             {
-                while (!await SucceedsAsync(back, Settle)) await Task.Delay(50);
+                while (!await TryPutAsync(restartedNode, Settle)) await Task.Delay(50);
             }
 
             await Task.Delay(Settle);
@@ -37,17 +37,17 @@ internal static class FailoverBenchmark
             $"p95 {Report.Percentile(seconds, 0.95):0.000} s, max {seconds.Max():0.000} s");
     }
 
-    private static async Task<double> UntilWrittenAsync(Endpoint[] others)
+    private static async Task<double> MeasureTimeToWriteAsync(Endpoint[] survivors)
     {
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         for (var attempt = 0; ; attempt++)
         {
-            if (await SucceedsAsync(others[attempt % others.Length], Timeout)) return Stopwatch.GetElapsedTime(began).TotalSeconds;
-            if (Stopwatch.GetElapsedTime(began) > Timeout * 3) throw new TimeoutException("no write succeeded after the kill");
+            if (await TryPutAsync(survivors[attempt % survivors.Length], Timeout)) return Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
+            if (Stopwatch.GetElapsedTime(startedAt) > Timeout * 3) throw new TimeoutException("no write succeeded after the kill");
         }
     }
 
-    private static async Task<bool> SucceedsAsync(Endpoint endpoint, TimeSpan timeout)
+    private static async Task<bool> TryPutAsync(Endpoint endpoint, TimeSpan timeout)
     {
         try
         {

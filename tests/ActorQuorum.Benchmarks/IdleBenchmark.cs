@@ -15,7 +15,7 @@ internal static class IdleBenchmark
             using (cluster)
             {
                 await cluster.StartAsync();
-                var leader = await cluster.LeaderAsync();
+                var leader = await cluster.FindLeaderAsync();
                 await Task.Delay(Settle);
                 TimeSpan[] before = [.. cluster.Processes.Select(process => process!.ProcessorTime)];
                 await Task.Delay(Duration);

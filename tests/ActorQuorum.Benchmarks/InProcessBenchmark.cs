@@ -64,7 +64,7 @@ internal static class InProcessBenchmark
     private static async Task<(double Rate, double P50, double P99, double AllocatedBytes)> LoadAsync(QuorumNode leader, int callers)
     {
         var measuring = false;
-        var over = false;
+        var isFinished = false;
         var latencies = Enumerable.Range(0, callers).Select(_ => new LatencyHistogram()).ToArray();
         var running = Task.WhenAll(latencies.Select((histogram, caller) => Task.Run(() => CallAsync(histogram, caller))));
         await Task.Delay(Warmup);
@@ -75,7 +75,7 @@ internal static class InProcessBenchmark
         Volatile.Write(ref measuring, false);
         var elapsed = Stopwatch.GetElapsedTime(from);
         allocated = GC.GetTotalAllocatedBytes() - allocated;
-        Volatile.Write(ref over, true);
+        Volatile.Write(ref isFinished, true);
         await running;
         var all = new LatencyHistogram();
         foreach (var histogram in latencies) all.Add(histogram);
@@ -89,13 +89,13 @@ internal static class InProcessBenchmark
         {
             var random = new Random(caller);
             var value = ByteString.CopyFrom(new byte[100]);
-            while (!Volatile.Read(ref over))
+            while (!Volatile.Read(ref isFinished))
             {
                 var command = Command.Encode(
                     CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"key{random.Next(10_000):d5}"), Value = value });
-                var began = Stopwatch.GetTimestamp();
+                var startedAt = Stopwatch.GetTimestamp();
                 await leader.ProposeAsync(command);
-                if (Volatile.Read(ref measuring)) histogram.Record((long)Stopwatch.GetElapsedTime(began).TotalMicroseconds);
+                if (Volatile.Read(ref measuring)) histogram.Record((long)Stopwatch.GetElapsedTime(startedAt).TotalMicroseconds);
             }
         }
     }

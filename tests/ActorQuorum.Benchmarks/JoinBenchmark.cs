@@ -39,25 +39,25 @@ internal static class JoinBenchmark
     {
         using var cluster = new QuorumProcesses(from == "log" ? WholeLog : "");
         await cluster.StartAsync();
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         await FillAsync(cluster.Endpoints, entries);
         Report.Line(
-            $"join from {from}: filled with {entries} entries of 100 bytes in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
+            $"join from {from}: filled with {entries} entries of 100 bytes in {Stopwatch.GetElapsedTime(startedAt).TotalSeconds:0.0} s");
 
         using var load = new OpenLoop(cluster.Endpoints, PerSecond);
-        await load.WhileAsync(Task.Delay(Warmup));
-        var control = await load.WhileAsync(Task.Delay(TimeSpan.FromSeconds(seconds)));
+        await load.RunWhileAsync(Task.Delay(Warmup));
+        var control = await load.RunWhileAsync(Task.Delay(TimeSpan.FromSeconds(seconds)));
         Print("control", control);
         using var watch = new JoinWatch();
-        var joined = await load.WhileAsync(Task.WhenAll(JoinAsync(cluster, watch), Task.Delay(TimeSpan.FromSeconds(seconds))));
-        var until = joined.Until(watch.Votes);
+        var joined = await load.RunWhileAsync(Task.WhenAll(JoinAsync(cluster, watch), Task.Delay(TimeSpan.FromSeconds(seconds))));
+        var untilPromoted = joined.Until(watch.PromotedAfter);
         Print("with the join", joined);
-        Print("with the join, until promotion", until);
-        Report.Line($"join from {from}: promoted {watch.Votes.TotalSeconds:0.00} s after it was added (goal 60 s)");
+        Print("with the join, until promotion", untilPromoted);
+        Report.Line($"join from {from}: promoted {watch.PromotedAfter.TotalSeconds:0.00} s after it was added (goal 60 s)");
         Report.Line(
             $"join from {from}: p99 {joined.P99 / control.P99:0.00} times the control's (goal 2), ",
             $"p50 {joined.P50 / control.P50:0.00} times; ",
-            $"until promotion {until.P99 / control.P99:0.00} and {until.P50 / control.P50:0.00} times");
+            $"until promotion {untilPromoted.P99 / control.P99:0.00} and {untilPromoted.P50 / control.P50:0.00} times");
         foreach (var line in watch.Lines) Report.Line($"  {line}");
     }
 
@@ -94,8 +94,8 @@ internal static class JoinBenchmark
         watch.Begin();
         var newcomer = new MemberAddRequest { Name = "n4", PeerURLs = { "http://" + peer }, ClientURL = "http://" + client };
         await endpoint.CallAsync((node, options) => node.Cluster.MemberAddAsync(newcomer, options), CallTimeout);
-        watch.Note("added");
-        watch.Process = cluster.Join(watch.Note);
+        watch.AddLine("added");
+        watch.Process = cluster.Join(watch.AddLine);
         while (true)
         {
             await Task.Delay(Poll);
@@ -105,28 +105,28 @@ internal static class JoinBenchmark
                 throw new TimeoutException($"not promoted after {JoinTimeout}: {string.Join('\n', watch.Lines)}");
         }
 
-        watch.Voting();
+        watch.MarkPromoted();
     }
 
     /// <summary>The process of the new node, and its log lines with their times.</summary>
     private sealed class JoinWatch : IDisposable
     {
         private readonly ConcurrentQueue<string> _lines = new();
-        private long _began;
+        private long _startedAt;
 
-        public OwnProcess? Process { get; set; }
+        public ChildProcess? Process { get; set; }
 
-        public TimeSpan Votes { get; private set; }
+        public TimeSpan PromotedAfter { get; private set; }
 
         public IEnumerable<string> Lines => _lines;
 
-        public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_began);
+        public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_startedAt);
 
-        public void Begin() => _began = Stopwatch.GetTimestamp();
+        public void Begin() => _startedAt = Stopwatch.GetTimestamp();
 
-        public void Note(string line) => _lines.Enqueue(FormattableString.Invariant($"{Elapsed.TotalSeconds:00.00} s: {line}"));
+        public void AddLine(string line) => _lines.Enqueue(FormattableString.Invariant($"{Elapsed.TotalSeconds:00.00} s: {line}"));
 
-        public void Voting() => Votes = Elapsed;
+        public void MarkPromoted() => PromotedAfter = Elapsed;
 
         public void Dispose() => Process?.Dispose();
     }

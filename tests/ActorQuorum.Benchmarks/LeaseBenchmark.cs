@@ -34,7 +34,7 @@ internal static class LeaseBenchmark
     {
         using var owned = cluster;
         await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        var leader = await cluster.FindLeaderAsync();
         Endpoint[] endpoints = [.. cluster.Endpoints.Select(address => new Endpoint(address))];
         using var stop = new CancellationTokenSource();
         var counts = new Counts();

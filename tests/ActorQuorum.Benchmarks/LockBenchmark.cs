@@ -34,13 +34,13 @@ internal static class LockBenchmark
         var (puts, pairs) = (new List<double>(), new List<double>());
         for (var i = 0; i < Warmup + Count; i++)
         {
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             await node.Store.PutAsync("key", "value");
             await node.Store.PutAsync("key", "value");
-            var put = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
-            began = Stopwatch.GetTimestamp();
+            var put = Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds;
+            startedAt = Stopwatch.GetTimestamp();
             await (await locks.AcquireAsync("lock")).ReleaseAsync();
-            var pair = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+            var pair = Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds;
             if (i < Warmup) continue;
             puts.Add(put);
             pairs.Add(pair);

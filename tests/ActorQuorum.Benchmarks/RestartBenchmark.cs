@@ -18,7 +18,7 @@ internal static class RestartBenchmark
     private const int BasePort = 23_500;
     private const int Callers = 512;
     private const int Rounds = 3;
-    private const int BehindSnapshot = 100_000;
+    private const int EntriesAfterSnapshot = 100_000;
 
     public static async Task RunAsync(int entries)
     {
@@ -33,8 +33,8 @@ internal static class RestartBenchmark
         };
         await FillAsync(options, entries);
         await MeasureAsync(options, entries, $"{entries} entries of 100 bytes");
-        await FillAsync(options, BehindSnapshot, withSnapshot: true);
-        await MeasureAsync(options, BehindSnapshot, $"a snapshot of {Math.Min(entries, 100_000)} keys and {BehindSnapshot} entries");
+        await FillAsync(options, EntriesAfterSnapshot, withSnapshot: true);
+        await MeasureAsync(options, EntriesAfterSnapshot, $"a snapshot of {Math.Min(entries, 100_000)} keys and {EntriesAfterSnapshot} entries");
     }
 
     private static async Task MeasureAsync(NodeOptions options, int entries, string what)
@@ -42,12 +42,12 @@ internal static class RestartBenchmark
         var seconds = new List<double>();
         for (var round = 0; round < Rounds; round++)
         {
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             await using var node = await QuorumNode.StartAsync(options, NullLoggerFactory.Instance);
             await node.QueryAsync(
-                Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(KeyOf(entries - 1)) }),
+                Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(GetKey(entries - 1)) }),
                 Consistency.Linearizable);
-            seconds.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);
+            seconds.Add(Stopwatch.GetElapsedTime(startedAt).TotalSeconds);
         }
 
         Report.Line($"restart on {what}: median {Report.Median(seconds):0.00} s ({Report.Join(seconds, "0.00")})");
@@ -69,9 +69,9 @@ internal static class RestartBenchmark
             var value = ByteString.CopyFrom(new byte[100]);
             while (Interlocked.Increment(ref next) is var number && number < entries)
                 await node.ProposeAsync(
-                    Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(KeyOf(number)), Value = value }));
+                    Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(GetKey(number)), Value = value }));
         })));
     }
 
-    private static string KeyOf(int number) => FormattableString.Invariant($"key{number % 100_000:d6}");
+    private static string GetKey(int number) => FormattableString.Invariant($"key{number % 100_000:d6}");
 }

@@ -29,7 +29,7 @@ internal static class SimulatorBenchmark
         var before = Process.GetCurrentProcess().TotalProcessorTime;
         var simulated = TimeSpan.Zero;
         for (var seed = first; seed < first + (ulong)seeds; seed++)
-            simulated += new SimulationRun(new() { Seed = seed }).Execute().Virtual;
+            simulated += new SimulationRun(new() { Seed = seed }).Execute().VirtualTime;
         return simulated / (Process.GetCurrentProcess().TotalProcessorTime - before);
     }
 }

@@ -26,24 +26,24 @@ internal static class SingletonBenchmark
     {
         var answers = Channel.CreateUnbounded<(int Asker, int Place)>();
         var ports = string.Join(',', FreePorts(6));
-        OwnProcess[] processes = [.. Enumerable.Range(0, 3).Select(i => new OwnProcess(
+        ChildProcess[] processes = [.. Enumerable.Range(0, 3).Select(i => new ChildProcess(
             Environment.ProcessPath!,
             ["singleton-node", kind, i.ToString(CultureInfo.InvariantCulture), ports],
             line => answers.Writer.TryWrite((i, int.Parse(line, CultureInfo.InvariantCulture)))))];
         try
         {
             using var timeout = new CancellationTokenSource(s_timeout);
-            var places = new int?[3];
-            while (places[0] is null || places.Distinct().Count() > 1)
+            var hosts = new int?[3];
+            while (hosts[0] is null || hosts.Distinct().Count() > 1)
             {
-                var (asker, place) = await answers.Reader.ReadAsync(timeout.Token);
-                places[asker] = place;
+                var (asker, host) = await answers.Reader.ReadAsync(timeout.Token);
+                hosts[asker] = host;
             }
 
             await Task.Delay(s_settle, timeout.Token);
             var start = Stopwatch.GetTimestamp();
-            processes[places[0]!.Value].Kill();
-            while ((await answers.Reader.ReadAsync(timeout.Token)).Place == places[0])
+            processes[hosts[0]!.Value].Kill();
+            while ((await answers.Reader.ReadAsync(timeout.Token)).Place == hosts[0])
             {
             }
 

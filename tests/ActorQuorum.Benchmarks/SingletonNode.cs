@@ -50,46 +50,46 @@ internal static class SingletonNode
                 .WithRemoting("127.0.0.1", ports[2 * self]);
             if (kind == "quorum")
             {
-                akka.WithQuorum().WithQuorumSingleton<Place>("place", (_, _, _, _) => Props.Create(() => new Place(self)));
+                akka.WithQuorum().WithQuorumSingleton<HostReporter>("place", (_, _, _, _) => Props.Create(() => new HostReporter(self)));
             }
             else
             {
                 if (kind == "tuned") akka.AddHocon(Tuned, HoconAddMode.Prepend);
                 var seedNodes = Enumerable.Range(0, 3).Select(i => $"akka.tcp://shop@127.0.0.1:{ports[2 * i]}");
                 akka.WithClustering(new() { SeedNodes = [.. seedNodes] })
-                    .WithSingleton<Place>("place", Props.Create(() => new Place(self)));
+                    .WithSingleton<HostReporter>("place", Props.Create(() => new HostReporter(self)));
             }
 
-            akka.WithActors((system, registry) => system.ActorOf(Props.Create(() => new Visitor(registry.Get<Place>()))));
+            akka.WithActors((system, registry) => system.ActorOf(Props.Create(() => new HostPoller(registry.Get<HostReporter>()))));
         });
         await builder.Build().RunAsync();
     }
 
-    private sealed class Place : ReceiveActor
+    private sealed class HostReporter : ReceiveActor
     {
-        public Place(int self) => ReceiveAny(_ => Sender.Tell(self));
+        public HostReporter(int self) => ReceiveAny(_ => Sender.Tell(self));
     }
 
-    private sealed class Visitor : ReceiveActor, IWithTimers
+    private sealed class HostPoller : ReceiveActor, IWithTimers
     {
-        private int? _place;
+        private int? _host;
 
-        public Visitor(IActorRef singleton)
+        public HostPoller(IActorRef singleton)
         {
             Receive<string>(_ => singleton.Tell("where?"));
             Receive<int>(Print);
-            Receive<long>(place => Print((int)place));
+            Receive<long>(host => Print((int)host));
         }
 
         public ITimerScheduler Timers { get; set; } = null!;
 
         protected override void PreStart() => Timers.StartPeriodicTimer("ask", "ask", TimeSpan.FromMilliseconds(20));
 
-        private void Print(int place)
+        private void Print(int host)
         {
-            if (place == _place) return;
-            _place = place;
-            Console.WriteLine(place.ToString(CultureInfo.InvariantCulture));
+            if (host == _host) return;
+            _host = host;
+            Console.WriteLine(host.ToString(CultureInfo.InvariantCulture));
         }
     }
 }

@@ -57,25 +57,25 @@ internal static class SnapshotBenchmark
         var load = LoadAsync(leader, stop.Token);
         using var control = new Probe();
         await Task.Delay(s_control);
-        var calm = control.Take();
+        var baseline = control.Take();
 
         // The first snapshot also deletes the large log that it covers. The second snapshot shows the steady state.
         for (var round = 1; round <= 2; round++)
         {
             GC.Collect();
             using var probe = new Probe();
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             using (var export = await ((ISnapshotNode)leader).ExportAsync(default))
             {
-                var took = Stopwatch.GetElapsedTime(began);
-                var (late, grown) = probe.Take();
+                var elapsed = Stopwatch.GetElapsedTime(startedAt);
+                var (delay, growthBytes) = probe.Take();
                 Report.Line(
-                    $"snapshot {round} of {mebibytes} MiB: {took.TotalSeconds:0.0} s, ",
-                    $"{export.SizeBytes / took.TotalSeconds / (1 << 20):0} MiB/s");
+                    $"snapshot {round} of {mebibytes} MiB: {elapsed.TotalSeconds:0.0} s, ",
+                    $"{export.SizeBytes / elapsed.TotalSeconds / (1 << 20):0} MiB/s");
                 Report.Line(
                     $"  elections {nodes.Max(node => node.Status.Term) - term}, ",
-                    $"max timer delay {late.TotalMilliseconds:0} ms (control {calm.Late.TotalMilliseconds:0} ms)");
-                Report.Line($"  memory +{grown >> 20} MiB = {100.0 * grown / ((long)mebibytes << 20):0.0} % of the state");
+                    $"max timer delay {delay.TotalMilliseconds:0} ms (control {baseline.Late.TotalMilliseconds:0} ms)");
+                Report.Line($"  memory +{growthBytes >> 20} MiB = {100.0 * growthBytes / ((long)mebibytes << 20):0.0} % of the state");
             }
         }
 
@@ -101,23 +101,23 @@ internal static class SnapshotBenchmark
     {
         var seconds = new List<double>();
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        var underWay = new List<Task<double>>();
+        var inFlight = new List<Task<double>>();
         for (var number = 0; !stop.IsCancellationRequested; await timer.WaitForNextTickAsync(default))
         {
-            for (var i = 0; i < PutsPerSecond / 100; i++) underWay.Add(TimeAsync(node, number++ % 1000));
-            foreach (var done in underWay.Where(put => put.IsCompleted)) seconds.Add(await done);
-            underWay.RemoveAll(put => put.IsCompleted);
+            for (var i = 0; i < PutsPerSecond / 100; i++) inFlight.Add(TimeAsync(node, number++ % 1000));
+            foreach (var done in inFlight.Where(put => put.IsCompleted)) seconds.Add(await done);
+            inFlight.RemoveAll(put => put.IsCompleted);
         }
 
-        seconds.AddRange(await Task.WhenAll(underWay));
+        seconds.AddRange(await Task.WhenAll(inFlight));
         return seconds;
     }
 
     private static async Task<double> TimeAsync(QuorumNode node, int number)
     {
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         await node.ProposeAsync(Put(number, new byte[100], "load"));
-        return Stopwatch.GetElapsedTime(began).TotalSeconds;
+        return Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
     }
 
     private static ReadOnlyMemory<byte> Put(int number, byte[] value, string prefix = "key") =>
@@ -134,22 +134,22 @@ internal static class SnapshotBenchmark
         private readonly Timer _timer;
         private readonly long _heapBytes = GC.GetTotalMemory(forceFullCollection: true);
         private long _last = Stopwatch.GetTimestamp();
-        private long _late;
+        private long _maxDelayTicks;
         private long _maxBytes;
 
-        public Probe() => _timer = new(_ => Look(), null, s_period, s_period);
+        public Probe() => _timer = new(_ => Sample(), null, s_period, s_period);
 
         /// <summary>The maximum delay, and the maximum growth of the heap.</summary>
         public (TimeSpan Late, long GrownBytes) Take() =>
-            (new(Interlocked.Read(ref _late)), Math.Max(0, Interlocked.Read(ref _maxBytes) - _heapBytes));
+            (new(Interlocked.Read(ref _maxDelayTicks)), Math.Max(0, Interlocked.Read(ref _maxBytes) - _heapBytes));
 
         public void Dispose() => _timer.Dispose();
 
-        private void Look()
+        private void Sample()
         {
             var now = Stopwatch.GetTimestamp();
-            var late = Stopwatch.GetElapsedTime(Interlocked.Exchange(ref _last, now), now) - s_period;
-            if (late.Ticks > Interlocked.Read(ref _late)) Interlocked.Exchange(ref _late, late.Ticks);
+            var delay = Stopwatch.GetElapsedTime(Interlocked.Exchange(ref _last, now), now) - s_period;
+            if (delay.Ticks > Interlocked.Read(ref _maxDelayTicks)) Interlocked.Exchange(ref _maxDelayTicks, delay.Ticks);
 
             // This includes garbage, so the live memory is smaller.
             var bytes = GC.GetTotalMemory(forceFullCollection: false);

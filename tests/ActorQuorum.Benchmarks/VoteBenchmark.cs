@@ -15,19 +15,19 @@ internal static class VoteBenchmark
 
     public static async Task RunAsync(int rounds)
     {
-        var (starts, kills, dispatches) = (new List<double>(), new List<double>(), new List<double>());
+        var (starts, kills, departures) = (new List<double>(), new List<double>(), new List<double>());
         for (var round = 0; round < rounds; round++)
         {
             using var network = new VotingProcesses();
             starts.Add(await StartAsync(network));
-            kills.Add(await EndMasterAsync(network, static (node, at) => node.Kill(at)));
-            await ComeBackAsync(network);
-            dispatches.Add(await EndMasterAsync(network, static (node, at) => node.Dispatch(at)));
+            kills.Add(await StopMasterAsync(network, static (node, at) => node.Kill(at)));
+            await RestartMissingNodeAsync(network);
+            departures.Add(await StopMasterAsync(network, static (node, at) => node.Leave(at)));
         }
 
         Print("vote, three nodes started together, common master after the first discovery window", starts);
         Print("vote, master killed, next master known to both others", kills);
-        Print("vote, master left, next master known to both others", dispatches);
+        Print("vote, master left, next master known to both others", departures);
         await IdleAsync();
     }
 
@@ -39,37 +39,37 @@ internal static class VoteBenchmark
     {
         foreach (var name in (string[])["A", "B", "C"]) network.Start(name);
         var windowEnds = TimeSpan.MaxValue;
-        foreach (var node in network.Running) windowEnds = Least(windowEnds, await node.WhenAsync("listens at") + Window);
-        return (await OneMasterAsync(network) - windowEnds).TotalSeconds;
+        foreach (var node in network.Running) windowEnds = Min(windowEnds, await node.WaitForLineAsync("listens at") + Window);
+        return (await WaitForAgreementAsync(network) - windowEnds).TotalSeconds;
     }
 
-    private static async Task<double> EndMasterAsync(VotingProcesses network, Action<VotingProcess, StopTime> end)
+    private static async Task<double> StopMasterAsync(VotingProcesses network, Action<VotingProcess, StopTime> end)
     {
         await Task.Delay(Settle);
         var master = network.Running.Single(node => node.Name == network.Running[0].Master);
         network.Running.Remove(master);
         var at = new StopTime();
         end(master, at);
-        return await MasterKnownAsync(network, at.Time, master.Name);
+        return await WaitForNewMasterAsync(network, at.Time, master.Name);
     }
 
-    private static async Task ComeBackAsync(VotingProcesses network)
+    private static async Task RestartMissingNodeAsync(VotingProcesses network)
     {
-        var gone = ((string[])["A", "B", "C"]).Single(name => network.Running.All(node => node.Name != name));
+        var missingName = ((string[])["A", "B", "C"]).Single(name => network.Running.All(node => node.Name != name));
         var master = network.Running[0].Master;
-        var back = network.Start(gone);
-        await back.WhenAsync($"set {master} as new master");
+        var restartedNode = network.Start(missingName);
+        await restartedNode.WaitForLineAsync($"set {master} as new master");
     }
 
     /// <summary>
     /// Returns the time at which all nodes agreed on a master. On a busy machine, they may start out in two formations.
     /// </summary>
-    private static async Task<TimeSpan> OneMasterAsync(VotingProcesses network)
+    private static async Task<TimeSpan> WaitForAgreementAsync(VotingProcesses network)
     {
-        foreach (var node in network.Running) await node.WhenAsync("as new master");
-        for (var looks = 0; looks < 1500; looks++)
+        foreach (var node in network.Running) await node.WaitForLineAsync("as new master");
+        for (var attempt = 0; attempt < 1500; attempt++)
         {
-            (string? Name, TimeSpan At)[] masters = [.. network.Running.Select(node => node.LastSet)];
+            (string? Name, TimeSpan At)[] masters = [.. network.Running.Select(node => node.LatestMaster)];
             if (masters.All(set => set.Name == masters[0].Name)) return masters.Max(set => set.At);
             await Task.Delay(20);
         }
@@ -77,13 +77,13 @@ internal static class VoteBenchmark
         throw new TimeoutException("the nodes never agreed on a master");
     }
 
-    private static async Task<double> MasterKnownAsync(VotingProcesses network, TimeSpan since, string before)
+    private static async Task<double> WaitForNewMasterAsync(VotingProcesses network, TimeSpan since, string oldMaster)
     {
         var last = TimeSpan.MinValue;
         string? master = null;
         foreach (var node in network.Running)
         {
-            var (found, at) = await node.WhenMasterAsync(since, before);
+            var (found, at) = await node.WaitForMasterAsync(since, oldMaster);
             if ((master ??= found) != found) throw new InvalidOperationException($"{node.Name} has {found} as master, another {master}");
             last = at > last ? at : last;
         }
@@ -96,16 +96,16 @@ internal static class VoteBenchmark
         using var network = new VotingProcesses();
         await StartAsync(network);
         await Task.Delay(IdleSettle);
-        TimeSpan[] before = [.. network.Running.Select(node => node.ProcessorTime)];
+        TimeSpan[] oldMaster = [.. network.Running.Select(node => node.ProcessorTime)];
         await Task.Delay(IdleDuration);
-        for (var i = 0; i < before.Length; i++)
+        for (var i = 0; i < oldMaster.Length; i++)
         {
             var node = network.Running[i];
             Report.Line(
                 $"vote, idle, {(node.Name == node.Master ? "master" : "slave")}: ",
-                $"{(node.ProcessorTime - before[i]) / IdleDuration * 100:0.00} % of a core, {node.MemoryBytes / 1e6:0} MB");
+                $"{(node.ProcessorTime - oldMaster[i]) / IdleDuration * 100:0.00} % of a core, {node.MemoryBytes / 1e6:0} MB");
         }
     }
 
-    private static TimeSpan Least(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 }

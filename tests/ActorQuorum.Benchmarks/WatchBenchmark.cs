@@ -36,7 +36,7 @@ internal static class WatchBenchmark
     {
         using var owned = cluster;
         await cluster.StartAsync();
-        using var writer = new Endpoint(cluster.Endpoints[await cluster.LeaderAsync()]);
+        using var writer = new Endpoint(cluster.Endpoints[await cluster.FindLeaderAsync()]);
         using var stop = new CancellationTokenSource();
         var events = new Events();
         Task[] readers = [.. Enumerable.Range(0, Streams).Select(i => WatchAsync(cluster.Endpoints[i % 3], events, stop.Token))];
@@ -62,14 +62,14 @@ internal static class WatchBenchmark
     /// <summary>Sends puts at a fixed rate. Each value is the scheduled time of its put.</summary>
     private static async Task<long> PutAsync(Endpoint endpoint, TimeSpan duration)
     {
-        var (began, puts) = (Stopwatch.GetTimestamp(), new List<Task>());
+        var (startedAt, puts) = (Stopwatch.GetTimestamp(), new List<Task>());
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
-        while (Stopwatch.GetElapsedTime(began) < duration)
+        while (Stopwatch.GetElapsedTime(startedAt) < duration)
         {
-            while (puts.Count < Stopwatch.GetElapsedTime(began).TotalSeconds * PutsPerSecond)
+            while (puts.Count < Stopwatch.GetElapsedTime(startedAt).TotalSeconds * PutsPerSecond)
             {
                 var value = new byte[sizeof(long)];
-                BinaryPrimitives.WriteInt64BigEndian(value, began + (puts.Count * Stopwatch.Frequency / PutsPerSecond));
+                BinaryPrimitives.WriteInt64BigEndian(value, startedAt + (puts.Count * Stopwatch.Frequency / PutsPerSecond));
                 var request = new PutRequest { Key = ByteString.CopyFromUtf8(Key), Value = UnsafeByteOperations.UnsafeWrap(value) };
                 puts.Add(endpoint.KV.PutAsync(request).ResponseAsync);
             }
@@ -107,10 +107,10 @@ internal static class WatchBenchmark
     /// </summary>
     private sealed class Events
     {
-        private const int PlacesPerMillisecond = 10;
+        private const int BucketsPerMillisecond = 10;
         private const uint CreatedTag = 3 << 3;
         private const uint EventsTag = (11 << 3) | 2;
-        private readonly long[] _delays = new long[60_000 * PlacesPerMillisecond];
+        private readonly long[] _delays = new long[60_000 * BucketsPerMillisecond];
         private long _count;
         private long _created;
 
@@ -139,8 +139,8 @@ internal static class WatchBenchmark
 
                 // The value is the last field of an event.
                 var due = BinaryPrimitives.ReadInt64BigEndian(bytes[(at - sizeof(long))..]);
-                var place = (int)((now - due) * 1000 * PlacesPerMillisecond / Stopwatch.Frequency);
-                Interlocked.Increment(ref _delays[Math.Clamp(place, 0, _delays.Length - 1)]);
+                var bucket = (int)((now - due) * 1000 * BucketsPerMillisecond / Stopwatch.Frequency);
+                Interlocked.Increment(ref _delays[Math.Clamp(bucket, 0, _delays.Length - 1)]);
                 Interlocked.Increment(ref _count);
             }
 
@@ -160,10 +160,10 @@ internal static class WatchBenchmark
 
         public double Percentile(double share)
         {
-            var left = (long)Math.Ceiling(Count * share);
-            for (var place = 0; place < _delays.Length; place++)
-                if ((left -= _delays[place]) <= 0)
-                    return (double)place / PlacesPerMillisecond;
+            var remaining = (long)Math.Ceiling(Count * share);
+            for (var bucket = 0; bucket < _delays.Length; bucket++)
+                if ((remaining -= _delays[bucket]) <= 0)
+                    return (double)bucket / BucketsPerMillisecond;
             return double.NaN;
         }
 

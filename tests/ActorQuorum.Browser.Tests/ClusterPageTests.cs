@@ -12,8 +12,8 @@ public sealed class ClusterPageTests(Browser browser)
     {
         await using var cluster = await WebCluster.StartAsync();
         var (first, follower) = (await cluster.LeaderAsync(), await cluster.FollowerAsync());
-        var page = await browser.OpenAsync(cluster.PageOf(follower));
-        await HeadingAsync(page, "Healthy");
+        var page = await browser.OpenAsync(cluster.GetPageUrl(follower));
+        await WaitForHeadingAsync(page, "Healthy");
         await Row(page, first).GetByText("leader", new() { Exact = true }).WaitForAsync();
 
         await cluster.StopAsync(first);
@@ -21,10 +21,10 @@ public sealed class ClusterPageTests(Browser browser)
         await Row(page, second).GetByText("leader", new() { Exact = true }).WaitForAsync();
         await Row(page, first).GetByText("unreachable").WaitForAsync();
         await page.GetByText($"{second} became leader: {first} was silent for").WaitForAsync();
-        await HeadingAsync(page, "Working, but needs attention");
+        await WaitForHeadingAsync(page, "Working, but needs attention");
 
         await cluster.StartAsync(first);
-        await HeadingAsync(page, "Healthy");
+        await WaitForHeadingAsync(page, "Healthy");
     }
 
     [SkippableFact]
@@ -32,8 +32,8 @@ public sealed class ClusterPageTests(Browser browser)
     {
         await using var cluster = await WebCluster.StartAsync(2);
         await cluster.StopAsync("n2");
-        var page = await browser.OpenAsync(cluster.PageOf("n1"));
-        await HeadingAsync(page, "No quorum");
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
+        await WaitForHeadingAsync(page, "No quorum");
         await page.GetByText("n2 cannot be reached.").WaitForAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Compact" }).ClickAsync();
@@ -45,35 +45,35 @@ public sealed class ClusterPageTests(Browser browser)
     public async Task The_page_reconnects_when_its_node_restarts()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.PageOf("n1"));
-        await HeadingAsync(page, "Healthy");
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
+        await WaitForHeadingAsync(page, "Healthy");
         await cluster.StopAsync("n1");
-        await HeadingAsync(page, "This node does not answer");
+        await WaitForHeadingAsync(page, "This node does not answer");
         await cluster.StartAsync("n1");
-        await HeadingAsync(page, "Healthy");
+        await WaitForHeadingAsync(page, "Healthy");
     }
 
     [SkippableFact]
     public async Task An_unresponsive_node_is_detected()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.PageOf("n1"), async page =>
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"), async page =>
         {
             await page.Clock.InstallAsync();
             await page.RouteAsync(Overview, _ => Task.CompletedTask);
         });
         await page.GetByText("Asking the node").WaitForAsync();
         await page.Clock.FastForwardAsync(SilenceMilliseconds);
-        await HeadingAsync(page, "This node does not answer");
+        await WaitForHeadingAsync(page, "This node does not answer");
         await page.UnrouteAsync(Overview);
-        await HeadingAsync(page, "Healthy");
+        await WaitForHeadingAsync(page, "Healthy");
     }
 
     [SkippableFact]
     public async Task A_redirect_to_the_hosts_login_page_is_explained()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.PageOf("n1"), page => page.RouteAsync(Overview, route =>
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"), page => page.RouteAsync(Overview, route =>
             route.FulfillAsync(new() { Status = 302, Headers = new Dictionary<string, string> { ["Location"] = "/login" } })));
         await page.GetByText("Your session has expired. Reload this page.").WaitForAsync();
     }
@@ -83,7 +83,7 @@ public sealed class ClusterPageTests(Browser browser)
     {
         await using var cluster = await WebCluster.StartAsync();
         var (first, follower) = (await cluster.LeaderAsync(), await cluster.FollowerAsync());
-        var page = await browser.OpenAsync(cluster.PageOf(first));
+        var page = await browser.OpenAsync(cluster.GetPageUrl(first));
         await Row(page, follower).GetByRole(AriaRole.Button, new() { Name = "Make leader" }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Hand over" }).ClickAsync();
         await Row(page, follower).GetByText("leader", new() { Exact = true }).WaitForAsync();
@@ -100,7 +100,7 @@ public sealed class ClusterPageTests(Browser browser)
     public async Task A_snapshot_is_saved_as_a_file()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.PageOf("n1"));
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
         await page.GetByRole(AriaRole.Button, new() { Name = "Save a snapshot" }).ClickAsync();
         var file = await page.RunAndWaitForDownloadAsync(
             () => page.GetByRole(AriaRole.Button, new() { Name = "Save", Exact = true }).ClickAsync());
@@ -113,9 +113,9 @@ public sealed class ClusterPageTests(Browser browser)
     {
         await using var cluster = await WebCluster.StartAsync(1);
         await AddUserAsync(cluster);
-        var page = await browser.OpenAsync(cluster.PageOf("n1"));
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
         await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
-        await HeadingAsync(page, "Log in to see this cluster");
+        await WaitForHeadingAsync(page, "Log in to see this cluster");
         await page.GetByRole(AriaRole.Button, new() { Name = "Log in" }).ClickAsync();
         await page.GetByLabel("Name").FillAsync("root");
         await page.GetByLabel("Password").FillAsync("wrong");
@@ -124,7 +124,7 @@ public sealed class ClusterPageTests(Browser browser)
         await page.GetByText("authentication failed").WaitForAsync();
         await page.GetByLabel("Password").FillAsync("secret");
         await logIn.ClickAsync();
-        await HeadingAsync(page, "Healthy");
+        await WaitForHeadingAsync(page, "Healthy");
     }
 
     [SkippableTheory]
@@ -135,7 +135,7 @@ public sealed class ClusterPageTests(Browser browser)
         await using var cluster = await WebCluster.StartAsync(1);
         await AddUserAsync(cluster);
         var requests = 0;
-        var page = await browser.OpenAsync(cluster.PageOf("n1", route), async page =>
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1", route), async page =>
         {
             await page.Clock.InstallAsync();
             page.Request += (_, request) => requests += request.Method == "POST" ? 1 : 0;
@@ -163,15 +163,15 @@ public sealed class ClusterPageTests(Browser browser)
             },
         });
         var page = await browser.OpenAsync(
-            cluster.PageOf("n1"), page => page.RouteAsync(Overview, route => route.FulfillAsync(new() { Body = json + "\n" })));
-        await HeadingAsync(page, Name);
+            cluster.GetPageUrl("n1"), page => page.RouteAsync(Overview, route => route.FulfillAsync(new() { Body = json + "\n" })));
+        await WaitForHeadingAsync(page, Name);
         (await page.Locator("main img").CountAsync()).ShouldBe(0);
         (await page.TitleAsync()).ShouldNotBe("bad");
     }
 
     private static async Task AddUserAsync(WebCluster cluster)
     {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(cluster.PageOf("n1")) };
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(cluster.GetPageUrl("n1")) };
         await CallAsync("v3/auth/user/add", """{"name":"root","password":"secret"}""");
         await CallAsync("v3/auth/user/grant", """{"user":"root","role":"root"}""");
         await CallAsync("v3/auth/enable", "{}");
@@ -183,7 +183,7 @@ public sealed class ClusterPageTests(Browser browser)
         }
     }
 
-    internal static Task HeadingAsync(IPage page, string text) =>
+    internal static Task WaitForHeadingAsync(IPage page, string text) =>
         page.GetByRole(AriaRole.Heading, new() { Name = text, Exact = true, Level = 1 }).WaitForAsync();
 
     private static ILocator Row(IPage page, string member) => page.Locator($"tr[data-member='{member}']");

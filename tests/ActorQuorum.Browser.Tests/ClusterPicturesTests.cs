@@ -11,35 +11,35 @@ public sealed class ClusterPicturesTests(Browser browser)
     public async Task The_pictures_of_the_cluster_are_small()
     {
         await using var cluster = await WebCluster.StartAsync();
-        using var ending = new CancellationTokenSource();
-        var writers = Enumerable.Range(0, Writers).Select(i => WriteAsync(cluster, i, ending.Token)).ToArray();
+        using var cancellation = new CancellationTokenSource();
+        var writers = Enumerable.Range(0, Writers).Select(i => WriteAsync(cluster, i, cancellation.Token)).ToArray();
         var first = await cluster.LeaderAsync();
         await cluster.StopAsync(first);
         await cluster.LeaderAsync();
-        var page = await browser.OpenAsync(cluster.PageOf(await cluster.FollowerAsync()), context: Pictures.Context);
-        await ClusterPageTests.HeadingAsync(page, "Working, but needs attention");
+        var page = await browser.OpenAsync(cluster.GetPageUrl(await cluster.FollowerAsync()), context: Pictures.Context);
+        await ClusterPageTests.WaitForHeadingAsync(page, "Working, but needs attention");
 
         // The sparkline needs a few data points.
         await page.WaitForFunctionAsync("document.querySelector('polyline')?.points.length > 5");
         await Pictures.TakeAsync(page, "cluster-fault");
         await cluster.StartAsync(first);
-        await ClusterPageTests.HeadingAsync(page, "Healthy");
+        await ClusterPageTests.WaitForHeadingAsync(page, "Healthy");
         await Pictures.TakeAsync(page, "cluster");
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");
-        await ending.CancelAsync();
+        await cancellation.CancelAsync();
         await Task.WhenAll(writers);
     }
 
     /// <summary>Generates some load for the screenshots.</summary>
     private static async Task WriteAsync(WebCluster cluster, int writer, CancellationToken cancellationToken)
     {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         for (var i = 0; !cancellationToken.IsCancellationRequested; i++)
         {
             try
             {
-                await pace.WaitForNextTickAsync(cancellationToken);
+                await timer.WaitForNextTickAsync(cancellationToken);
                 await cluster.Nodes.First().Store.PutAsync($"sensor/{writer}/{i % 10}", $"{i}", cancellationToken: cancellationToken);
             }
             catch (Exception e) when (e is QuorumException or OperationCanceledException or InvalidOperationException)

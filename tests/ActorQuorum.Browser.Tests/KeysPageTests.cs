@@ -70,7 +70,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
     {
         await using var first = new QuorumLocks(Store, new() { Holder = "worker 1" });
         await using var second = new QuorumLocks(Store, new() { Holder = "worker 2" });
-        await using var held = await first.AcquireAsync("nightly-report");
+        await using var firstLock = await first.AcquireAsync("nightly-report");
         var waiting = second.AcquireAsync("nightly-report");
 
         var page = await OpenAsync("leases");
@@ -86,7 +86,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
         await row.GetByText("worker 2").WaitForAsync();
     }
 
-    private Task<IPage> OpenAsync(string route) => browser.OpenAsync(_cluster.PageOf("n1", route));
+    private Task<IPage> OpenAsync(string route) => browser.OpenAsync(_cluster.GetPageUrl("n1", route));
 
     private static async Task EditAsync(IPage page, string value)
     {

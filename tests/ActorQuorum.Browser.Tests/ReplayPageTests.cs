@@ -20,10 +20,10 @@ public sealed partial class ReplayPageTests(Browser browser)
         await Newest(page).GetByText("leads term").WaitForAsync();
         await page.WaitForURLAsync(Moment());
 
-        var friend = await browser.OpenAsync(page.Url);
-        await Newest(friend).GetByText("leads term").WaitForAsync();
-        (await Newest(friend).TextContentAsync()).ShouldBe(await Newest(page).TextContentAsync());
-        (await friend.Locator(".stage .leader .name").TextContentAsync())
+        var secondPage = await browser.OpenAsync(page.Url);
+        await Newest(secondPage).GetByText("leads term").WaitForAsync();
+        (await Newest(secondPage).TextContentAsync()).ShouldBe(await Newest(page).TextContentAsync());
+        (await secondPage.Locator(".stage .leader .name").TextContentAsync())
             .ShouldBe(await page.Locator(".stage .leader .name").TextContentAsync());
     }
 
@@ -31,7 +31,7 @@ public sealed partial class ReplayPageTests(Browser browser)
     public async Task A_node_plays_the_lessons_and_shows_the_command_for_running_a_seed()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.PageOf("n1", "replay?seed=7&nodes=3"));
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "replay?seed=7&nodes=3"));
         await page.GetByText("aq simulate --seed 7 --nodes 3 --view").WaitForAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "The leader crashes" }).ClickAsync();
         await page.GetByText("All nodes have the same log").WaitForAsync();

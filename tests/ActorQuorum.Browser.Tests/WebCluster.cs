@@ -62,7 +62,7 @@ public sealed class WebCluster : IAsyncDisposable
         return _running.Keys.Order(StringComparer.Ordinal).First(name => name != leader);
     }
 
-    public string PageOf(string name, string route = "") => $"http://{_members.Single(member => member.Name == name).Client}/#/{route}";
+    public string GetPageUrl(string name, string route = "") => $"http://{_members.Single(member => member.Name == name).Client}/#/{route}";
 
     public async ValueTask DisposeAsync()
     {

@@ -23,7 +23,7 @@ public sealed partial class CommandTests
             foreach (var command in lines.SelectMany(ShellLine.Commands))
             {
                 var place = $"{block.Place}: {string.Join(' ', command)}";
-                if (ArgumentsOf(command) is { } arguments) WhyRefused(arguments).ShouldBeNull(place);
+                if (GetAqArguments(command) is { } arguments) FindParseError(arguments).ShouldBeNull(place);
                 MissingPaths(command).ShouldBeEmpty(place);
             }
         }
@@ -40,7 +40,7 @@ public sealed partial class CommandTests
             foreach (var word in words.TakeWhile(word => word != "--"))
             {
                 if (word.StartsWith('-'))
-                    OptionsOf(command).ShouldContain(word.Split('=')[0], $"{name}: {code.Value}");
+                    GetOptionNames(command).ShouldContain(word.Split('=')[0], $"{name}: {code.Value}");
                 else if (command.Subcommands.FirstOrDefault(next => next.Name == word || next.Aliases.Contains(word)) is { } next)
                     command = next;
                 else if (command.Subcommands.Count > 0)
@@ -49,18 +49,18 @@ public sealed partial class CommandTests
         }
     }
 
-    private static IEnumerable<string> OptionsOf(Command command) =>
+    private static IEnumerable<string> GetOptionNames(Command command) =>
         CommandLine.Build().Options.Concat(command.Options).SelectMany(option => option.Aliases.Prepend(option.Name));
 
     /// <summary>Returns the arguments passed to <c>aq</c>, directly or through <c>dotnet run</c>; null for other programs.</summary>
-    private static string[]? ArgumentsOf(string[] command) => command switch
+    private static string[]? GetAqArguments(string[] command) => command switch
     {
         ["aq", .. var arguments] => arguments,
         ["dotnet", "run", ..] when command.Contains(Program) => [.. command.SkipWhile(word => word != "--").Skip(1)],
         _ => null,
     };
 
-    private static string? WhyRefused(string[] arguments)
+    private static string? FindParseError(string[] arguments)
     {
         var parsed = CommandLine.Build().Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
         return MisspelledOptions.Find(parsed) ?? (parsed.Errors is [var first, ..] ? first.Message : null);

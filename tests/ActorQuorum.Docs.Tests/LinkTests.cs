@@ -6,7 +6,7 @@ namespace ActorQuorum.Docs.Tests;
 [Trait("Issue", "18.6")]
 public sealed partial class LinkTests
 {
-    private const string Map = "docs/README.md";
+    private const string IndexPage = "docs/README.md";
 
     [Theory]
     [MemberData(nameof(Page.Names), MemberType = typeof(Page))]
@@ -39,36 +39,36 @@ public sealed partial class LinkTests
     [Fact]
     public void Every_source_file_mentioned_in_the_docs_exists()
     {
-        var files = Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories).Where(file => !IsBuilt(file))
+        var files = Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories).Where(file => !IsBuildOutput(file))
             .Select(Path.GetFileName).ToHashSet();
-        var named =
+        var mentions =
             from page in Page.All
             from Match match in FileName().Matches(page.Prose)
             select (page.Name, File: match.Groups["file"].Value);
-        named.Where(name => !files.Contains(name.File)).ShouldBeEmpty();
+        mentions.Where(name => !files.Contains(name.File)).ShouldBeEmpty();
     }
 
     [Fact]
     public void The_index_lists_every_page()
     {
-        var map = new Page(Map);
-        var listed = map.Links.Select(link => Resolve(map, link.Target).File).ToHashSet();
-        var pages = Page.All.Select(page => page.Name).Where(name => name.StartsWith("docs/", StringComparison.Ordinal) && name != Map);
-        pages.Where(name => !listed.Contains(name)).ShouldBeEmpty($"add them to {Map}");
+        var index = new Page(IndexPage);
+        var listed = index.Links.Select(link => Resolve(index, link.Target).File).ToHashSet();
+        var pages = Page.All.Select(page => page.Name).Where(name => name.StartsWith("docs/", StringComparison.Ordinal) && name != IndexPage);
+        pages.Where(name => !listed.Contains(name)).ShouldBeEmpty($"add them to {IndexPage}");
     }
 
     [Fact]
     public void Every_page_and_heading_mentioned_in_the_code_exists()
     {
         string[] folders = ["src", "tests", "samples", "config"];
-        string[] types = [".cs", ".conf", ".proto", ".props", ".csproj", ".txt"];
+        string[] extensions = [".cs", ".conf", ".proto", ".props", ".csproj", ".txt"];
         var pages = Page.All.ToDictionary(page => page.Name);
         List<string> missing = [];
         var files = folders.Select(folder => Path.Combine(Repository.Root, folder))
             .SelectMany(folder => Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories));
         foreach (var file in files)
         {
-            if (!types.Contains(Path.GetExtension(file)) || IsBuilt(file)) continue;
+            if (!extensions.Contains(Path.GetExtension(file)) || IsBuildOutput(file)) continue;
             foreach (Match mention in PageInCode().Matches(File.ReadAllText(file)))
             {
                 var heading = mention.Groups["heading"];
@@ -81,7 +81,7 @@ public sealed partial class LinkTests
         missing.ShouldBeEmpty();
     }
 
-    private static bool IsBuilt(string file) => file.Split(Path.DirectorySeparatorChar).Intersect(["bin", "obj"]).Any();
+    private static bool IsBuildOutput(string file) => file.Split(Path.DirectorySeparatorChar).Intersect(["bin", "obj"]).Any();
 
     private static bool HasHeading(Page page, string heading) =>
         page.Prose.Split('\n').Any(line => line.StartsWith('#') && line.TrimStart('#').Trim() == heading);

@@ -30,18 +30,18 @@ public sealed partial class ReferenceRowsTests
             .Select(Path.GetFileNameWithoutExtension).ToHashSet();
 
         foreach (var (name, shownBy) in Rows())
-            foreach (Match named in TestClass().Matches(shownBy))
-                classes.ShouldContain(named.Groups["name"].Value, name);
+            foreach (Match match in TestClass().Matches(shownBy))
+                classes.ShouldContain(match.Groups["name"].Value, name);
     }
 
     [Fact]
     public void No_row_with_a_test_is_marked_open()
     {
         var open = Rows().Where(row => row.ShownBy == "**open**").Select(row => row.Name).ToHashSet();
-        var claimed = Directory.EnumerateFiles(Path.Combine(Repository.Root, "tests"), "*.cs", SearchOption.AllDirectories)
-            .SelectMany(File.ReadLines).SelectMany(line => Claim().Matches(line).Select(match => match.Groups["row"].Value)).ToHashSet();
+        var testedRows = Directory.EnumerateFiles(Path.Combine(Repository.Root, "tests"), "*.cs", SearchOption.AllDirectories)
+            .SelectMany(File.ReadLines).SelectMany(line => RowTrait().Matches(line).Select(match => match.Groups["row"].Value)).ToHashSet();
 
-        open.Intersect(claimed).ShouldBeEmpty();
+        open.Intersect(testedRows).ShouldBeEmpty();
     }
 
     private static IEnumerable<(string Name, string ShownBy)> Rows() =>
@@ -57,5 +57,5 @@ public sealed partial class ReferenceRowsTests
     private static partial Regex TestClass();
 
     [GeneratedRegex("Trait\\(\"Row\", \"(?<row>[A-Z]{2}-\\d+)\"\\)")]
-    private static partial Regex Claim();
+    private static partial Regex RowTrait();
 }

@@ -63,7 +63,7 @@ public sealed class EtcdServerTests
         await using var rig = await ServerRig.OpenAsync(address: Loopback.FreeAddress());
         using var silent = new TcpClient();
         await silent.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
-        rig.Node.Holds = true;
+        rig.Node.BlocksRequests = true;
         var hanging = rig.Client.CallAsync(ServerRig.Put, s_put);
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call reaches the node");
 

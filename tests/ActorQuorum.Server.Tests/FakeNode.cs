@@ -15,19 +15,19 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _index;
     private int _waiting;
-    private int _held;
+    private int _blockedCount;
 
     /// <summary>The exception for all requests; null if they succeed.</summary>
     public Exception? Failure { get; set; }
 
     /// <summary>Whether requests wait until they are cancelled.</summary>
-    public bool Holds { get; set; }
+    public bool BlocksRequests { get; set; }
 
     /// <summary>Whether linearizable queries wait until they are cancelled.</summary>
-    public bool HoldsLinearizable { get; set; }
+    public bool BlocksLinearizableQueries { get; set; }
 
     /// <summary>The total number of requests that have been blocked so far.</summary>
-    public int Held => Volatile.Read(ref _held);
+    public int BlockedCount => Volatile.Read(ref _blockedCount);
 
     public int Waiting => Volatile.Read(ref _waiting);
 
@@ -91,7 +91,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         LastConsistency = consistency;
-        return AnswerAsync(() => _store.View.Query(query), cancellationToken, HoldsLinearizable && consistency == Consistency.Linearizable);
+        return AnswerAsync(() => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
     }
 
     public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)
@@ -108,7 +108,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
 
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
         IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(() => Members.AddRange(newcomers.Select((newcomer, i) => Newcomer(newcomer, i) with { IsLearner = true })));
+        ChangeAsync(() => Members.AddRange(newcomers.Select((newcomer, i) => CreateMember(newcomer, i) with { IsLearner = true })));
 
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
         IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
@@ -129,13 +129,13 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
             ClientAddress = contact.ClientAddress.Length > 0 ? contact.ClientAddress : found.ClientAddress,
         }));
 
-    private static MemberInfo Newcomer(NewMember newcomer, int number) =>
+    private static MemberInfo CreateMember(NewMember newcomer, int number) =>
         new(new MemberId(0xC3 + (ulong)number), newcomer.Name, newcomer.PeerAddress, newcomer.ClientAddress);
 
-    private void Replace(IEnumerable<MemberId> members, Func<MemberInfo, MemberInfo> become)
+    private void Replace(IEnumerable<MemberId> members, Func<MemberInfo, MemberInfo> update)
     {
         foreach (var id in members)
-            Members[Members.FindIndex(member => member.Id == id)] = become(Members.Single(member => member.Id == id));
+            Members[Members.FindIndex(member => member.Id == id)] = update(Members.Single(member => member.Id == id));
     }
 
     private Task<IReadOnlyList<MemberInfo>> ChangeAsync(Action change)
@@ -150,17 +150,17 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         return Task.FromResult<IReadOnlyList<MemberInfo>>([.. Members]);
     }
 
-    private async Task<CommandResult> AnswerAsync(Func<CommandResult> answer, CancellationToken cancellationToken, bool isHeld = false)
+    private async Task<CommandResult> AnswerAsync(Func<CommandResult> answer, CancellationToken cancellationToken, bool isBlocked = false)
     {
         if (Failure is { } failure)
         {
             throw failure;
         }
 
-        if (Holds || isHeld)
+        if (BlocksRequests || isBlocked)
         {
             Interlocked.Increment(ref _waiting);
-            Interlocked.Increment(ref _held);
+            Interlocked.Increment(ref _blockedCount);
             try
             {
                 await _released.Task.WaitAsync(cancellationToken);

@@ -67,7 +67,7 @@ internal sealed class StalledClient : IDisposable
     }
 
     /// <summary>Opens the flow-control window of a stream. The first call is stream 1, the second is stream 3, and so on.</summary>
-    public Task TakeAsync(int stream, int sizeBytes)
+    public Task OpenWindowAsync(int stream, int sizeBytes)
     {
         var size = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(size, sizeBytes);

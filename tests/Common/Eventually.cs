@@ -7,16 +7,16 @@ internal static class Eventually
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    public static Task ShouldBeAsync(Func<bool> condition, string what) => ShouldBeAsync(() => Task.FromResult(condition()), what);
+    public static Task ShouldBeAsync(Func<bool> condition, string description) => ShouldBeAsync(() => Task.FromResult(condition()), description);
 
-    public static async Task ShouldBeAsync(Func<Task<bool>> condition, string what)
+    public static async Task ShouldBeAsync(Func<Task<bool>> condition, string description)
     {
         var clock = Stopwatch.StartNew();
-        using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        using var pollTimer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
         while (!await condition())
         {
-            clock.Elapsed.ShouldBeLessThan(Deadline, $"Not true within {Deadline.TotalSeconds} s: {what}.");
-            await look.WaitForNextTickAsync();
+            clock.Elapsed.ShouldBeLessThan(Deadline, $"Not true within {Deadline.TotalSeconds} s: {description}.");
+            await pollTimer.WaitForNextTickAsync();
         }
     }
 

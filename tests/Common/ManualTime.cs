@@ -3,9 +3,9 @@ namespace ActorQuorum.Tests.Common;
 /// <summary>A clock that moves, and fires its timers, only when the test advances it.</summary>
 internal sealed class ManualTime : TimeProvider
 {
-    private readonly Lock gate = new();
-    private readonly List<ManualTimer> timers = [];
-    private long now;
+    private readonly Lock _gate = new();
+    private readonly List<ManualTimer> _timers = [];
+    private long _now;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -13,24 +13,24 @@ internal sealed class ManualTime : TimeProvider
     {
         get
         {
-            lock (gate)
+            lock (_gate)
             {
-                return [.. timers.Where(t => t.Due is not null).Select(t => new TimeSpan(t.Due!.Value - now))];
+                return [.. _timers.Where(t => t.Due is not null).Select(t => new TimeSpan(t.Due!.Value - _now))];
             }
         }
     }
 
-    public override long GetTimestamp() => Interlocked.Read(ref now);
+    public override long GetTimestamp() => Interlocked.Read(ref _now);
 
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(GetTimestamp());
 
     public void Advance(TimeSpan by)
     {
         ManualTimer[] due;
-        lock (gate)
+        lock (_gate)
         {
-            now += by.Ticks;
-            due = [.. timers.Where(t => t.Due <= now)];
+            _now += by.Ticks;
+            due = [.. _timers.Where(t => t.Due <= _now)];
             Array.ForEach(due, t => t.Due = null);
         }
 
@@ -38,15 +38,15 @@ internal sealed class ManualTime : TimeProvider
     }
 
     /// <summary>Advances the clock without firing timers, as if the process had been paused.</summary>
-    public void Pause(TimeSpan time) => Interlocked.Add(ref now, time.Ticks);
+    public void Pause(TimeSpan time) => Interlocked.Add(ref _now, time.Ticks);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         period.ShouldBe(Timeout.InfiniteTimeSpan, "This clock has no periodic timers.");
         var timer = new ManualTimer(this, callback, state);
-        lock (gate)
+        lock (_gate)
         {
-            timers.Add(timer);
+            _timers.Add(timer);
         }
 
         timer.Change(dueTime, period);
@@ -61,18 +61,18 @@ internal sealed class ManualTime : TimeProvider
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            lock (owner.gate)
+            lock (owner._gate)
             {
-                Due = dueTime == Timeout.InfiniteTimeSpan ? null : owner.now + dueTime.Ticks;
+                Due = dueTime == Timeout.InfiniteTimeSpan ? null : owner._now + dueTime.Ticks;
                 return true;
             }
         }
 
         public void Dispose()
         {
-            lock (owner.gate)
+            lock (owner._gate)
             {
-                owner.timers.Remove(this);
+                owner._timers.Remove(this);
             }
         }
 

@@ -27,9 +27,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1.1);
 
     // A new leader resets the timers of all leases, which looks like a renewal. Only a second renewal proves that the holder is alive.
-    private const int Renewals = 2;
+    private const int RequiredRenewals = 2;
 
-    private bool _isWarned;
+    private bool _hasWarned;
 
     /// <summary>Acquires the lock.</summary>
     /// <returns>The lock, or null if another process holds it or the request was cancelled.</returns>
@@ -38,41 +38,41 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     {
         while (true)
         {
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var acquiring = AcquireAsync(end.Token);
-            var refusing = IsRefusedAsync(end.Token);
-            await Task.WhenAny(acquiring, refusing).ConfigureAwait(false);
-            await end.CancelAsync().ConfigureAwait(false);
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var acquireTask = AcquireAsync(attempt.Token);
+            var refusalTask = IsRefusedAsync(attempt.Token);
+            await Task.WhenAny(acquireTask, refusalTask).ConfigureAwait(false);
+            await attempt.CancelAsync().ConfigureAwait(false);
             try
             {
-                return await acquiring.ConfigureAwait(false);
+                return await acquireTask.ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
-                if (cancellationToken.IsCancellationRequested || await refusing.ConfigureAwait(false)) return null;
+                if (cancellationToken.IsCancellationRequested || await refusalTask.ConfigureAwait(false)) return null;
             }
         }
     }
 
-    private async Task<QuorumLock> AcquireAsync(CancellationToken end)
+    private async Task<QuorumLock> AcquireAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             try
             {
-                var acquired = await locks.AcquireAsync(name, end).ConfigureAwait(false);
+                var acquired = await locks.AcquireAsync(name, cancellationToken).ConfigureAwait(false);
                 if (acquired.IsHeld) return acquired;
             }
             catch (QuorumException error) when (error.Error is QuorumError.NoSpace or QuorumError.Refused or QuorumError.NotAMember)
             {
-                if (!_isWarned)
+                if (!_hasWarned)
                     log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
-                _isWarned = true;
-                await Task.Delay(s_refusedPause, end).ConfigureAwait(false);
+                _hasWarned = true;
+                await Task.Delay(s_refusedPause, cancellationToken).ConfigureAwait(false);
             }
             catch (QuorumException)
             {
-                await Task.Delay(s_retryPause, end).ConfigureAwait(false);
+                await Task.Delay(s_retryPause, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -81,25 +81,25 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     /// Returns true if another process holds the lock and keeps renewing it. Returns false if the lock stays free, which means that
     /// the request was lost during a leader change and must be retried.
     /// </summary>
-    private async Task<bool> IsRefusedAsync(CancellationToken end)
+    private async Task<bool> IsRefusedAsync(CancellationToken cancellationToken)
     {
-        await Task.Delay(s_firstPause, end).ConfigureAwait(false);
-        var before = await FindHolderAsync(end).ConfigureAwait(false);
+        await Task.Delay(s_firstPause, cancellationToken).ConfigureAwait(false);
+        var previousHolder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
         var renewals = 0;
         while (true)
         {
-            await Task.Delay(s_renewalPause, end).ConfigureAwait(false);
-            var holder = await FindHolderAsync(end).ConfigureAwait(false);
-            if (holder is null && before is null) return false;
-            if (holder is not null && before is not null
-                && (holder.Id != before.Id || (holder.Remaining >= before.Remaining && ++renewals == Renewals))) return true;
-            before = holder;
+            await Task.Delay(s_renewalPause, cancellationToken).ConfigureAwait(false);
+            var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
+            if (holder is null && previousHolder is null) return false;
+            if (holder is not null && previousHolder is not null
+                && (holder.Id != previousHolder.Id || (holder.Remaining >= previousHolder.Remaining && ++renewals == RequiredRenewals))) return true;
+            previousHolder = holder;
         }
     }
 
-    private async Task<LeaseStatus?> FindHolderAsync(CancellationToken end)
+    private async Task<LeaseStatus?> FindHolderAsync(CancellationToken cancellationToken)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(end);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout);
         while (true)
         {
@@ -111,7 +111,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             {
                 await Task.Delay(s_retryPause, CancellationToken.None).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is QuorumException or OperationCanceledException && !end.IsCancellationRequested)
+            catch (Exception error) when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {
                 throw new LeaseTimeoutException(
                     $"the quorum did not answer within {timeout.TotalSeconds} s, "

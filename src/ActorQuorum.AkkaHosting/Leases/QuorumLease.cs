@@ -19,15 +19,15 @@ public sealed class QuorumLease : Lease
 #pragma warning restore CA1001
 {
     // Actors pipe the result of Acquire to themselves. This delay keeps a loss notification from overtaking that result.
-    private static readonly TimeSpan s_resultFirst = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_lossNotificationDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ExtendedActorSystem _system;
-    private readonly string _lock;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly string _lockName;
+    private readonly SemaphoreSlim _gate = new(1);
     private CancellationTokenSource _release = new();
     private Action<Exception> _onLost = static _ => { };
     private long _acquiredAt;
-    private volatile QuorumLock? _held;
+    private volatile QuorumLock? _heldLock;
 
     /// <summary>Creates the lease. Akka.Coordination calls this.</summary>
     /// <param name="settings">The name, the owner and the time limits.</param>
@@ -39,7 +39,7 @@ public sealed class QuorumLease : Lease
         _system = system;
 
         // Escape slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".
-        _lock = settings.LeaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        _lockName = settings.LeaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
     }
 
     /// <inheritdoc/>
@@ -59,10 +59,10 @@ public sealed class QuorumLease : Lease
         var release = Volatile.Read(ref _release).Token;
 
         // Join the queue synchronously, so that requests run in call order.
-        var turn = _turn.WaitAsync();
+        var gateEntered = _gate.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.
-        return Task.Run(() => AcquireAsync(leaseLostCallback, turn, release));
+        return Task.Run(() => AcquireAsync(leaseLostCallback, gateEntered, release));
     }
 
     /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
@@ -73,27 +73,27 @@ public sealed class QuorumLease : Lease
     public override Task<bool> Release()
     {
         var release = Interlocked.Exchange(ref _release, new());
-        var turn = _turn.WaitAsync();
-        return Task.Run(() => ReleaseAsync(release, turn));
+        var gateEntered = _gate.WaitAsync();
+        return Task.Run(() => ReleaseAsync(release, gateEntered));
     }
 
     /// <inheritdoc/>
-    public override bool CheckLease() => _held is { IsHeld: true };
+    public override bool CheckLease() => _heldLock is { IsHeld: true };
 
-    private async Task<bool> AcquireAsync(Action<Exception> onLost, Task turn, CancellationToken release)
+    private async Task<bool> AcquireAsync(Action<Exception> onLost, Task gateEntered, CancellationToken release)
     {
-        await turn.ConfigureAwait(false);
+        await gateEntered.ConfigureAwait(false);
         try
         {
             if (release.IsCancellationRequested) return false;
             if (!CheckLease())
             {
-                var locks = SystemLocks.Of(_system, Settings.TimeoutSettings.HeartbeatTimeout);
-                var request = new LeaseRequest(locks, _lock, Settings.TimeoutSettings.OperationTimeout, _system.Log);
-                var held = await request.RunAsync(release).ConfigureAwait(false);
-                if (held is null) return false;
-                _held = held;
-                held.Lost.UnsafeRegister(_ => _ = ReportLossAsync(held), null);
+                var locks = SystemLocks.GetOrCreate(_system, Settings.TimeoutSettings.HeartbeatTimeout);
+                var request = new LeaseRequest(locks, _lockName, Settings.TimeoutSettings.OperationTimeout, _system.Log);
+                var heldLock = await request.RunAsync(release).ConfigureAwait(false);
+                if (heldLock is null) return false;
+                _heldLock = heldLock;
+                heldLock.Lost.UnsafeRegister(_ => _ = ReportLossAsync(heldLock), null);
             }
 
             (_onLost, _acquiredAt) = (onLost, Stopwatch.GetTimestamp());
@@ -101,31 +101,31 @@ public sealed class QuorumLease : Lease
         }
         finally
         {
-            _turn.Release();
+            _gate.Release();
         }
     }
 
-    private async Task ReportLossAsync(QuorumLock lost)
+    private async Task ReportLossAsync(QuorumLock lostLock)
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
-        var (isOurs, onLost, pause) = (_held == lost, _onLost, s_resultFirst - Stopwatch.GetElapsedTime(_acquiredAt));
-        _turn.Release();
+        await _gate.WaitAsync().ConfigureAwait(false);
+        var (isOurs, onLost, pause) = (_heldLock == lostLock, _onLost, s_lossNotificationDelay - Stopwatch.GetElapsedTime(_acquiredAt));
+        _gate.Release();
         if (!isOurs) return;
         if (pause > TimeSpan.Zero) await Task.Delay(pause).ConfigureAwait(false);
         onLost(new LeaseException($"the lease {Settings.LeaseName} was lost, because the quorum did not renew it in time"));
     }
 
-    private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task turn)
+    private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task gateEntered)
     {
         await release.CancelAsync().ConfigureAwait(false);
-        await turn.ConfigureAwait(false);
+        await gateEntered.ConfigureAwait(false);
         try
         {
-            var held = _held;
-            _held = null;
-            if (held is null) return true;
+            var heldLock = _heldLock;
+            _heldLock = null;
+            if (heldLock is null) return true;
             using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
-            await held.ReleaseAsync(timeout.Token).ConfigureAwait(false);
+            await heldLock.ReleaseAsync(timeout.Token).ConfigureAwait(false);
             return true;
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
@@ -134,7 +134,7 @@ public sealed class QuorumLease : Lease
         }
         finally
         {
-            _turn.Release();
+            _gate.Release();
         }
     }
 }

@@ -21,13 +21,13 @@ internal sealed class SystemLocks : IExtension
 
     /// <summary>Returns the shared locks for this time to live.</summary>
     /// <exception cref="InvalidOperationException">The system has no quorum.</exception>
-    public static QuorumLocks Of(ActorSystem system, TimeSpan timeToLive)
+    public static QuorumLocks GetOrCreate(ActorSystem system, TimeSpan timeToLive)
     {
-        var all = system.WithExtension<SystemLocks, Provider>();
-        return all._locks.GetOrAdd(
+        var extension = system.WithExtension<SystemLocks, Provider>();
+        return extension._locks.GetOrAdd(
             timeToLive,
-            static (time, system) => new(() => new(QuorumSetup.StoreOf(system), new() { TimeToLive = time })),
-            all._system).Value;
+            static (time, system) => new(() => new(QuorumSetup.GetStore(system), new() { TimeToLive = time })),
+            extension._system).Value;
     }
 
     private async Task ReleaseAsync()

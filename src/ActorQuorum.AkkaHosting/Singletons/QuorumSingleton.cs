@@ -12,12 +12,12 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     private static readonly TimeSpan s_restartPause = TimeSpan.FromSeconds(1);
 
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, $"quorum-singleton-{name}");
-    private readonly Bytes _key = SingletonPlace.KeyOf(system.Name, name);
+    private readonly Bytes _key = SingletonLocation.GetKey(system.Name, name);
 
     /// <summary>Runs the singleton whenever this node is the leader, and returns a proxy for it.</summary>
     public static IActorRef Start(ActorSystem system, string name, Func<long, Props> props)
     {
-        var node = QuorumSetup.NodeOf(system);
+        var node = QuorumSetup.GetNode(system);
         var address = ((ExtendedActorSystem)system).Provider.DefaultAddress;
         if (node.Members.Count > 1 && address.HasLocalScope)
         {
@@ -38,27 +38,27 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         return system.ActorOf(Props.Create(() => new SingletonProxy(node, name)), $"{name}-proxy");
     }
 
-    private async Task LeadAsync(NodeRole role, CancellationToken leading)
+    private async Task LeadAsync(NodeRole role, CancellationToken leadershipToken)
     {
         while (!system.WhenTerminated.IsCompleted)
         {
             try
             {
-                await RunAsync(role, leading).ConfigureAwait(false);
-                if (leading.IsCancellationRequested) return;
+                await RunAsync(role, leadershipToken).ConfigureAwait(false);
+                if (leadershipToken.IsCancellationRequested) return;
             }
 #pragma warning disable CA1031 // A failing singleton must not stop the program.
-            catch (Exception error) when (error is not OperationCanceledException || !leading.IsCancellationRequested)
+            catch (Exception error) when (error is not OperationCanceledException || !leadershipToken.IsCancellationRequested)
 #pragma warning restore CA1031
             {
                 _log.Error(error, "The singleton {0} could not start. Next attempt in {1} s", name, s_restartPause.TotalSeconds);
             }
 
-            await Task.Delay(s_restartPause, leading).ConfigureAwait(false);
+            await Task.Delay(s_restartPause, leadershipToken).ConfigureAwait(false);
         }
     }
 
-    private async Task RunAsync(NodeRole role, CancellationToken leading)
+    private async Task RunAsync(NodeRole role, CancellationToken leadershipToken)
     {
         var actor = system.ActorOf(props(role.Term), $"{name}-{role.Term}");
         Task stopped = actor.WatchAsync(CancellationToken.None);
@@ -67,9 +67,9 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         try
         {
             var path = actor.Path.ToSerializationFormatWithAddress(((ExtendedActorSystem)system).Provider.DefaultAddress);
-            revision = await PublishAsync(new(role.Term, path), leading).ConfigureAwait(false);
-            await stopped.WaitAsync(leading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!leading.IsCancellationRequested)
+            revision = await PublishAsync(new(role.Term, path), leadershipToken).ConfigureAwait(false);
+            await stopped.WaitAsync(leadershipToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!leadershipToken.IsCancellationRequested)
                 _log.Warning("The singleton {0} has stopped itself. Restarting it in {1} s", name, s_restartPause.TotalSeconds);
         }
         finally
@@ -83,18 +83,18 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     }
 
     /// <summary>Stores the singleton's location, but never overwrites an entry written by a later leader.</summary>
-    private async Task<long> PublishAsync(SingletonPlace place, CancellationToken leading)
+    private async Task<long> PublishAsync(SingletonLocation location, CancellationToken leadershipToken)
     {
         while (true)
         {
             try
             {
-                var entry = await node.Store.GetAsync(_key, cancellationToken: leading).ConfigureAwait(false);
-                if (SingletonPlace.From(entry) is not { } known || known.Term <= place.Term)
+                var entry = await node.Store.GetAsync(_key, cancellationToken: leadershipToken).ConfigureAwait(false);
+                if (SingletonLocation.From(entry) is not { } known || known.Term <= location.Term)
                 {
-                    var written = await node.Store.CompareAndSetAsync(_key, entry?.ModRevision ?? 0, place.ToString(), leading)
+                    var result = await node.Store.CompareAndSetAsync(_key, entry?.ModRevision ?? 0, location.ToString(), leadershipToken)
                         .ConfigureAwait(false);
-                    if (written.IsCommitted) return written.Revision;
+                    if (result.IsCommitted) return result.Revision;
                 }
             }
             catch (QuorumException error) when (error.Error != QuorumError.Stopped)
@@ -102,7 +102,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 _log.Debug("Could not publish the path of the singleton {0}, retrying: {1}", name, error.Message);
             }
 
-            await Task.Delay(s_retryPause, leading).ConfigureAwait(false);
+            await Task.Delay(s_retryPause, leadershipToken).ConfigureAwait(false);
         }
     }
 

@@ -9,25 +9,25 @@ namespace ActorQuorum.AkkaHosting.Singletons;
 internal sealed class SingletonProxy : UntypedActor
 #pragma warning restore CA1001
 {
-    private const int MaxWaiting = 1000;
+    private const int MaxBufferedMessages = 1000;
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly QuorumNode _node;
     private readonly Bytes _key;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Queue<(object Message, IActorRef Sender)> _waiting = [];
+    private readonly Queue<(object Message, IActorRef Sender)> _buffer = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private SingletonPlace? _place;
+    private SingletonLocation? _location;
     private NodeRole? _role;
     private IActorRef? _singleton;
 
-    public SingletonProxy(QuorumNode node, string name) => (_node, _key) = (node, SingletonPlace.KeyOf(Context.System.Name, name));
+    public SingletonProxy(QuorumNode node, string name) => (_node, _key) = (node, SingletonLocation.GetKey(Context.System.Name, name));
 
     protected override void PreStart()
     {
         var self = Self;
-        _ = Task.Run(() => FollowRoleAsync(self));
-        _ = Task.Run(() => FollowPlaceAsync(self));
+        _ = Task.Run(() => WatchRoleAsync(self));
+        _ = Task.Run(() => WatchLocationAsync(self));
     }
 
     protected override void PostStop() => _stopping.Cancel();
@@ -36,8 +36,8 @@ internal sealed class SingletonProxy : UntypedActor
     {
         switch (message)
         {
-            case PlaceChanged(var place):
-                _place = place;
+            case LocationChanged(var location):
+                _location = location;
                 Resolve();
                 break;
             case LeaderChanged(var role):
@@ -45,7 +45,7 @@ internal sealed class SingletonProxy : UntypedActor
                 Resolve();
                 break;
             default:
-                if (_singleton is null) Keep(message);
+                if (_singleton is null) BufferMessage(message);
                 else _singleton.Forward(message);
                 break;
         }
@@ -54,25 +54,25 @@ internal sealed class SingletonProxy : UntypedActor
     /// <summary>A location is valid only in the term that published it. In any other term, the proxy waits for a new singleton.</summary>
     private void Resolve()
     {
-        _singleton = _place is not null && _role is { Leader: not null } && _place.Term == _role.Term
-            ? ((ExtendedActorSystem)Context.System).Provider.ResolveActorRef(_place.Path)
+        _singleton = _location is not null && _role is { Leader: not null } && _location.Term == _role.Term
+            ? ((ExtendedActorSystem)Context.System).Provider.ResolveActorRef(_location.Path)
             : null;
-        while (_singleton is not null && _waiting.TryDequeue(out var kept)) _singleton.Tell(kept.Message, kept.Sender);
+        while (_singleton is not null && _buffer.TryDequeue(out var item)) _singleton.Tell(item.Message, item.Sender);
     }
 
-    private void Keep(object message)
+    private void BufferMessage(object message)
     {
-        if (_waiting.Count == MaxWaiting)
+        if (_buffer.Count == MaxBufferedMessages)
         {
-            var (oldest, sender) = _waiting.Dequeue();
+            var (oldest, sender) = _buffer.Dequeue();
             Context.System.DeadLetters.Tell(new DeadLetter(oldest, sender, Self));
-            _log.Warning("No singleton is running and the buffer of {0} messages is full. Dropping the oldest message", MaxWaiting);
+            _log.Warning("No singleton is running and the buffer of {0} messages is full. Dropping the oldest message", MaxBufferedMessages);
         }
 
-        _waiting.Enqueue((message, Sender));
+        _buffer.Enqueue((message, Sender));
     }
 
-    private async Task FollowRoleAsync(IActorRef self)
+    private async Task WatchRoleAsync(IActorRef self)
     {
         try
         {
@@ -84,7 +84,7 @@ internal sealed class SingletonProxy : UntypedActor
         }
     }
 
-    private async Task FollowPlaceAsync(IActorRef self)
+    private async Task WatchLocationAsync(IActorRef self)
     {
         while (!_stopping.IsCancellationRequested)
         {
@@ -93,9 +93,9 @@ internal sealed class SingletonProxy : UntypedActor
                 // A stale local read is fine, because the watch delivers all later changes.
                 var range = StoreRange.Of(_key);
                 var page = await _node.Store.RangeAsync(range, 1, Consistency.Serializable, _stopping.Token).ConfigureAwait(false);
-                self.Tell(new PlaceChanged(SingletonPlace.From(page.Entries is [var entry] ? entry : null)));
+                self.Tell(new LocationChanged(SingletonLocation.From(page.Entries is [var entry] ? entry : null)));
                 await foreach (var changes in _node.Store.WatchAsync(range, page.Revision + 1, _stopping.Token).ConfigureAwait(false))
-                    self.Tell(new PlaceChanged(SingletonPlace.From(changes.Changes[^1].Entry)));
+                    self.Tell(new LocationChanged(SingletonLocation.From(changes.Changes[^1].Entry)));
             }
             catch (Exception error) when (error is QuorumException or CompactedException)
             {
@@ -108,7 +108,7 @@ internal sealed class SingletonProxy : UntypedActor
         }
     }
 
-    private sealed record PlaceChanged(SingletonPlace? Place) : INoSerializationVerificationNeeded;
+    private sealed record LocationChanged(SingletonLocation? Location) : INoSerializationVerificationNeeded;
 
     private sealed record LeaderChanged(NodeRole Role) : INoSerializationVerificationNeeded;
 }

@@ -36,12 +36,12 @@ internal sealed class FrameBuffer
 
     public void Clear() => _length = 0;
 
-    public void Raw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Take(bytes.Length));
+    public void WriteRaw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Reserve(bytes.Length));
 
     /// <summary>Writes a frame header. Returns the space for the payload.</summary>
-    public Span<byte> Frame(FrameKind kind, byte flags, int stream, int payloadBytes)
+    public Span<byte> WriteFrame(FrameKind kind, byte flags, int stream, int payloadBytes)
     {
-        var frame = Take(HeaderBytes + payloadBytes);
+        var frame = Reserve(HeaderBytes + payloadBytes);
         BinaryPrimitives.WriteInt32BigEndian(frame, payloadBytes << 8);
         frame[3] = (byte)kind;
         frame[4] = flags;
@@ -49,7 +49,7 @@ internal sealed class FrameBuffer
         return frame[HeaderBytes..];
     }
 
-    private Span<byte> Take(int count)
+    private Span<byte> Reserve(int count)
     {
         if (_bytes.Length - _length < count) Array.Resize(ref _bytes, Math.Max(_bytes.Length * 2, _length + count));
         _length += count;

@@ -25,7 +25,7 @@ internal sealed class LatencyHistogram
     public void Record(long microseconds)
     {
         var value = Math.Max(0, microseconds);
-        _counts[Math.Min(BucketOf(value), _counts.Length - 1)]++;
+        _counts[Math.Min(GetBucket(value), _counts.Length - 1)]++;
         Count++;
         SumMicroseconds += value;
         if (value > MaxMicroseconds) MaxMicroseconds = value;
@@ -42,26 +42,26 @@ internal sealed class LatencyHistogram
     /// <summary>Returns the latency that the given fraction of all requests does not exceed.</summary>
     public long Percentile(double share)
     {
-        var wanted = Math.Max(1, (long)Math.Ceiling(share * Count));
+        var rank = Math.Max(1, (long)Math.Ceiling(share * Count));
         long seen = 0;
         for (var i = 0; i < _counts.Length; i++)
         {
             seen += _counts[i];
-            if (seen >= wanted) return Math.Min(HighestIn(i), MaxMicroseconds);
+            if (seen >= rank) return Math.Min(GetUpperBound(i), MaxMicroseconds);
         }
 
         return MaxMicroseconds;
     }
 
     /// <summary>Each small value has its own bucket. Above them, each power of two has <see cref="SubBuckets"/> / 2 buckets.</summary>
-    private static int BucketOf(long value)
+    private static int GetBucket(long value)
     {
         if (value < SubBuckets) return (int)value;
         var shift = 64 - BitOperations.LeadingZeroCount((ulong)value) - SubBits;
         return (shift * (SubBuckets / 2)) + (int)(value >> shift);
     }
 
-    private static long HighestIn(int bucket)
+    private static long GetUpperBound(int bucket)
     {
         if (bucket < SubBuckets) return bucket;
         var shift = (bucket / (SubBuckets / 2)) - 1;

@@ -8,7 +8,7 @@ internal sealed partial class LoadConnection
     private const byte Padded = 0x8;
     private const byte Priority = 0x20;
 
-    private void TakeFrames(Workload load, long measureFrom)
+    private void HandleFrames(Workload load, long measureFrom)
     {
         var input = _input.AsSpan(0, _filled);
         while (input.Length >= FrameBuffer.HeaderBytes)
@@ -17,31 +17,31 @@ internal sealed partial class LoadConnection
             if (length > FrameLimitBytes) throw new IOException($"a frame of {length} bytes exceeds the limit of {FrameLimitBytes}");
             if (input.Length < FrameBuffer.HeaderBytes + length) break;
             var stream = BinaryPrimitives.ReadInt32BigEndian(input[5..]) & int.MaxValue;
-            TakeFrame((FrameKind)input[3], input[4], stream, input.Slice(FrameBuffer.HeaderBytes, length), load, measureFrom);
+            HandleFrame((FrameKind)input[3], input[4], stream, input.Slice(FrameBuffer.HeaderBytes, length), load, measureFrom);
             input = input[(FrameBuffer.HeaderBytes + length)..];
         }
 
         input.CopyTo(_input);
         _filled = input.Length;
-        if (_receivedBytes < LargestWindow / 2) return;
+        if (_receivedBytes < MaxWindow / 2) return;
         OpenWindow((int)_receivedBytes);
         _receivedBytes = 0;
     }
 
-    private void TakeFrame(FrameKind kind, byte flags, int stream, ReadOnlySpan<byte> payload, Workload load, long measureFrom)
+    private void HandleFrame(FrameKind kind, byte flags, int stream, ReadOnlySpan<byte> payload, Workload load, long measureFrom)
     {
         switch (kind)
         {
             case FrameKind.Data:
                 _receivedBytes += payload.Length;
-                if (!_callerOf.TryGetValue(stream, out var reader)) break;
+                if (!_callerByStream.TryGetValue(stream, out var reader)) break;
                 _callers[reader].Received += payload.Length;
                 if ((flags & EndStream) != 0) Finish(stream, -1, null, load, measureFrom);
                 break;
             case FrameKind.Headers:
                 if ((flags & EndHeaders) == 0) throw new IOException("the server splits its header fields, which is not supported");
                 if ((flags & EndStream) == 0) break;
-                Finish(stream, OutcomeFields.Read(Fields(payload, flags), out var message), message, load, measureFrom);
+                Finish(stream, GrpcStatusReader.Read(Fields(payload, flags), out var message), message, load, measureFrom);
                 break;
             case FrameKind.ResetStream:
                 var errorCode = BinaryPrimitives.ReadInt32BigEndian(payload);
@@ -49,15 +49,15 @@ internal sealed partial class LoadConnection
                 Finish(stream, -1, reason, load, measureFrom);
                 break;
             case FrameKind.Settings when (flags & Acknowledgement) == 0:
-                TakeSettings(payload);
+                ApplySettings(payload);
                 break;
             case FrameKind.Ping when (flags & Acknowledgement) == 0:
-                payload.CopyTo(_output.Frame(FrameKind.Ping, Acknowledgement, 0, payload.Length));
+                payload.CopyTo(_output.WriteFrame(FrameKind.Ping, Acknowledgement, 0, payload.Length));
                 break;
             case FrameKind.GoAway:
                 throw new IOException("the server is closing the connection");
             case FrameKind.WindowUpdate:
-                Widen(stream, BinaryPrimitives.ReadInt32BigEndian(payload));
+                IncreaseWindow(stream, BinaryPrimitives.ReadInt32BigEndian(payload));
                 break;
             default:
                 break;
@@ -70,24 +70,24 @@ internal sealed partial class LoadConnection
         return (flags & Priority) != 0 ? payload[5..] : payload;
     }
 
-    private void TakeSettings(ReadOnlySpan<byte> settings)
+    private void ApplySettings(ReadOnlySpan<byte> settings)
     {
         for (; settings.Length >= 6; settings = settings[6..])
         {
             if (BinaryPrimitives.ReadUInt16BigEndian(settings) != 4) continue;
             var window = BinaryPrimitives.ReadInt32BigEndian(settings[2..]);
-            foreach (var index in _callerOf.Values) _callers[index].Window += window - _streamWindow;
+            foreach (var index in _callerByStream.Values) _callers[index].Window += window - _streamWindow;
             _streamWindow = window;
         }
 
-        _output.Frame(FrameKind.Settings, Acknowledgement, 0, 0);
+        _output.WriteFrame(FrameKind.Settings, Acknowledgement, 0, 0);
         SendUnsent();
     }
 
-    private void Widen(int stream, int bytes)
+    private void IncreaseWindow(int stream, int bytes)
     {
         if (stream == 0) _connectionWindow += bytes;
-        else if (_callerOf.TryGetValue(stream, out var index)) _callers[index].Window += bytes;
+        else if (_callerByStream.TryGetValue(stream, out var index)) _callers[index].Window += bytes;
         SendUnsent();
     }
 }

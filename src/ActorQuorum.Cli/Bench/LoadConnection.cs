@@ -19,7 +19,7 @@ internal sealed partial class LoadConnection
     private const int ReceiveBytes = 256 << 10;
     private const int FrameLimitBytes = 16 << 10;
     private const int DefaultWindow = 65_535;
-    private const int LargestWindow = int.MaxValue;
+    private const int MaxWindow = int.MaxValue;
     private const byte EndStream = 0x1;
     private const byte Acknowledgement = 0x1;
     private const byte EndHeaders = 0x4;
@@ -30,7 +30,7 @@ internal sealed partial class LoadConnection
     private readonly LoadTarget[] _targets;
     private readonly Caller[] _callers;
     private readonly Random _random;
-    private readonly Dictionary<int, int> _callerOf = [];
+    private readonly Dictionary<int, int> _callerByStream = [];
     private readonly List<int> _unsent = [];
     private readonly FrameBuffer _output = new();
     private readonly byte[] _input = new byte[ReceiveBytes];
@@ -77,39 +77,39 @@ internal sealed partial class LoadConnection
             }
             catch (OperationCanceledException)
             {
-                Counts.Unanswered += _callerOf.Count;
+                Counts.Unanswered += _callerByStream.Count;
                 Close();
                 return;
             }
             catch (Exception e) when (e is SocketException or IOException)
             {
-                Lose($"{_target.Address}: {e.Message}", load);
-                if (load.IsOver || !await PausedAsync(PauseAfterLoss, cancellationToken)) return;
+                HandleConnectionLoss($"{_target.Address}: {e.Message}", load);
+                if (load.IsFinished || !await TryDelayAsync(PauseAfterLoss, cancellationToken)) return;
             }
         }
     }
 
-    public void Recount() => Counts = new();
+    public void ResetCounts() => Counts = new();
 
     public void Close()
     {
         _stream?.Dispose();
         _stream = null;
-        _callerOf.Clear();
+        _callerByStream.Clear();
         _unsent.Clear();
     }
 
-    private static async Task<bool> PausedAsync(TimeSpan pause, CancellationToken cancellationToken)
+    private static async Task<bool> TryDelayAsync(TimeSpan pause, CancellationToken cancellationToken)
     {
         await Task.Delay(pause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !cancellationToken.IsCancellationRequested;
     }
 
     /// <summary>Counts the requests in flight as failed, and selects the next endpoint for reconnecting.</summary>
-    private void Lose(string reason, Workload load)
+    private void HandleConnectionLoss(string reason, Workload load)
     {
-        foreach (var caller in _callerOf.Values) load.Ended(_callers[caller].Key, isAnswered: false);
-        Counts.Failed(reason, Math.Max(1, _callerOf.Count));
+        foreach (var caller in _callerByStream.Values) load.OnRequestCompleted(_callers[caller].Key, isAnswered: false);
+        Counts.RecordFailure(reason, Math.Max(1, _callerByStream.Count));
         Close();
         _targetIndex = (_targetIndex + 1) % _targets.Length;
         _target = _targets[_targetIndex];
@@ -124,7 +124,7 @@ internal sealed partial class LoadConnection
         {
             await socket.ConnectAsync(_target.Host, _target.Port, timeout.Token);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            _stream = _target.Tls is { } tls ? await tls.SecureAsync(stream, _target.Host, timeout.Token) : stream;
+            _stream = _target.Tls is { } tls ? await tls.HandshakeAsync(stream, _target.Host, timeout.Token) : stream;
         }
         catch (Exception e)
         {
@@ -136,14 +136,14 @@ internal sealed partial class LoadConnection
 
         (_filled, _lastStream, _receivedBytes, _connectionWindow, _streamWindow) = (0, -1, 0, DefaultWindow, DefaultWindow);
         _output.Clear();
-        _output.Raw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
+        _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
         // No dynamic table, no pushes, and a window larger than any answer: see RFC 9113 §6.5.2.
-        var settings = _output.Frame(FrameKind.Settings, 0, 0, 18);
+        var settings = _output.WriteFrame(FrameKind.Settings, 0, 0, 18);
         WriteSetting(settings, 1, 0);
         WriteSetting(settings[6..], 2, 0);
-        WriteSetting(settings[12..], 4, LargestWindow);
-        OpenWindow(LargestWindow - DefaultWindow);
+        WriteSetting(settings[12..], 4, MaxWindow);
+        OpenWindow(MaxWindow - DefaultWindow);
     }
 
     private static void WriteSetting(Span<byte> into, ushort id, int value)
@@ -152,7 +152,7 @@ internal sealed partial class LoadConnection
         BinaryPrimitives.WriteInt32BigEndian(into[2..], value);
     }
 
-    private void OpenWindow(int bytes) => BinaryPrimitives.WriteInt32BigEndian(_output.Frame(FrameKind.WindowUpdate, 0, 0, 4), bytes);
+    private void OpenWindow(int bytes) => BinaryPrimitives.WriteInt32BigEndian(_output.WriteFrame(FrameKind.WindowUpdate, 0, 0, 4), bytes);
 
     private void StartNext(int index, Workload load)
     {
@@ -163,8 +163,8 @@ internal sealed partial class LoadConnection
         {
             Stream = _lastStream, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp(),
         };
-        _callerOf.Add(_lastStream, index);
-        template.HeaderBlock.CopyTo(_output.Frame(FrameKind.Headers, EndHeaders, _lastStream, template.HeaderBlock.Length));
+        _callerByStream.Add(_lastStream, index);
+        template.HeaderBlock.CopyTo(_output.WriteFrame(FrameKind.Headers, EndHeaders, _lastStream, template.HeaderBlock.Length));
         if (!TrySendMessage(index)) _unsent.Add(index);
     }
 
@@ -179,7 +179,7 @@ internal sealed partial class LoadConnection
             var piece = (int)Math.Min(Math.Min(left, FrameLimitBytes), Math.Min(_connectionWindow, caller.Window));
             if (piece < left && piece < template.HeadBytes) return false;
             var flags = piece == left ? EndStream : (byte)0;
-            template.CopyTo(_output.Frame(FrameKind.Data, flags, caller.Stream, piece), caller.Sent, caller.Key);
+            template.CopyTo(_output.WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.Sent, caller.Key);
             caller.Sent += piece;
             caller.Window -= piece;
             _connectionWindow -= piece;
@@ -203,37 +203,37 @@ internal sealed partial class LoadConnection
         {
             if (!_output.IsEmpty) await _stream!.WriteAsync(_output.Written, cancellationToken);
             _output.Clear();
-            if (_callerOf.Count == 0) return;
+            if (_callerByStream.Count == 0) return;
             var received = await _stream!.ReadAsync(_input.AsMemory(_filled), cancellationToken);
             if (received == 0) throw new IOException("the server closed the connection");
             _filled += received;
-            TakeFrames(load, measureFrom());
+            HandleFrames(load, measureFrom());
 
             // Pause after a failure, or requests that fail immediately would be retried in a tight loop.
             if (!_hasFailed) continue;
             _hasFailed = false;
-            await PausedAsync(PauseAfterError, cancellationToken);
+            await TryDelayAsync(PauseAfterError, cancellationToken);
         }
     }
 
     private void Finish(int stream, int status, string? message, Workload load, long measureFrom)
     {
-        if (!_callerOf.Remove(stream, out var index)) return;
+        if (!_callerByStream.Remove(stream, out var index)) return;
         ref var caller = ref _callers[index];
         if (_unsent.Count > 0) _unsent.Remove(index);
-        load.Ended(caller.Key, isAnswered: status == 0);
+        load.OnRequestCompleted(caller.Key, isAnswered: status == 0);
         if (status != 0)
         {
             _hasFailed = true;
-            Counts.Failed($"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
+            Counts.RecordFailure($"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
         }
         else if (caller.Kind == LoadKind.Get && caller.Received < _target.ValueBytes)
         {
-            Counts.Missed++;
+            Counts.NotFound++;
         }
         else if (caller.Started >= measureFrom)
         {
-            Counts.Of(caller.Kind).Record((long)Stopwatch.GetElapsedTime(caller.Started).TotalMicroseconds);
+            Counts.GetLatencies(caller.Kind).Record((long)Stopwatch.GetElapsedTime(caller.Started).TotalMicroseconds);
         }
 
         StartNext(index, load);

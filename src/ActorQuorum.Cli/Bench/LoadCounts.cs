@@ -12,7 +12,7 @@ internal sealed class LoadCounts
 
     public long Errors => Volatile.Read(ref _errors);
 
-    public long Missed { get; set; }
+    public long NotFound { get; set; }
 
     /// <summary>The number of requests that were still in flight when the run ended.</summary>
     public long Unanswered { get; set; }
@@ -25,16 +25,16 @@ internal sealed class LoadCounts
         }
     }
 
-    public LatencyHistogram Of(LoadKind kind) => _latencies[(int)kind];
+    public LatencyHistogram GetLatencies(LoadKind kind) => _latencies[(int)kind];
 
-    public LatencyHistogram All()
+    public LatencyHistogram GetAllLatencies()
     {
         var all = new LatencyHistogram();
         foreach (var latencies in _latencies) all.Add(latencies);
         return all;
     }
 
-    public void Failed(string reason, long count)
+    public void RecordFailure(string reason, long count)
     {
         Interlocked.Add(ref _errors, count);
         lock (_gate)
@@ -46,8 +46,8 @@ internal sealed class LoadCounts
     public void Add(LoadCounts other)
     {
         for (var kind = 0; kind < _latencies.Length; kind++) _latencies[kind].Add(other._latencies[kind]);
-        Missed += other.Missed;
+        NotFound += other.NotFound;
         Unanswered += other.Unanswered;
-        foreach (var (reason, count) in other.Reasons) Failed(reason, count);
+        foreach (var (reason, count) in other.Reasons) RecordFailure(reason, count);
     }
 }

@@ -12,7 +12,7 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
 
     public static LoadProgress OnTerminal() => new(Console.Error, !Console.IsErrorRedirected);
 
-    public void Say(string text)
+    public void ShowMessage(string text)
     {
         if (isShown) terminal.Write(EraseLine + text + " ...");
     }
@@ -20,13 +20,13 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
     public void Show(TimeSpan elapsed, LoadCounts counts, int openConnections)
     {
         if (!isShown) return;
-        var all = counts.All();
+        var all = counts.GetAllLatencies();
         var rate = (all.Count - _lastCount) / Math.Max(0.001, (elapsed - _lastTime).TotalSeconds);
         (_lastTime, _lastCount) = (elapsed, all.Count);
         terminal.Write(string.Create(
             CultureInfo.InvariantCulture,
             $"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  "
-            + $"max {LoadReport.Time(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections"));
+            + $"max {LoadReport.FormatTime(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections"));
     }
 
     public void End()
@@ -34,5 +34,5 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
         if (isShown) terminal.Write(EraseLine);
     }
 
-    private static string Show(LatencyHistogram latencies, double share) => LoadReport.Time(latencies.Percentile(share));
+    private static string Show(LatencyHistogram latencies, double share) => LoadReport.FormatTime(latencies.Percentile(share));
 }

@@ -16,7 +16,7 @@ internal static class LoadReport
         else PrintLines(result);
     }
 
-    public static string Time(long microseconds) => microseconds switch
+    public static string FormatTime(long microseconds) => microseconds switch
     {
         < 1_000 => FormattableString.Invariant($"{microseconds} µs"),
         < 10_000 => FormattableString.Invariant($"{microseconds / 1e3:0.00} ms"),
@@ -27,10 +27,10 @@ internal static class LoadReport
 
     private static IEnumerable<(string Name, LatencyHistogram Latencies)> Rows(LoadResult result)
     {
-        var (puts, gets) = (result.Counts.Of(LoadKind.Put), result.Counts.Of(LoadKind.Get));
+        var (puts, gets) = (result.Counts.GetLatencies(LoadKind.Put), result.Counts.GetLatencies(LoadKind.Get));
         if (result.Plan.ReadShare < 1) yield return ("put", puts);
         if (result.Plan.ReadShare > 0) yield return ("get", gets);
-        if (result.Plan.ReadShare is > 0 and < 1) yield return ("both", result.Counts.All());
+        if (result.Plan.ReadShare is > 0 and < 1) yield return ("both", result.Counts.GetAllLatencies());
     }
 
     private static void PrintTable(LoadResult result)
@@ -47,20 +47,20 @@ internal static class LoadReport
             table.AddRow(
             [
                 name, Show.Count(latencies.Count), Show.Count((long)Rate(latencies, result)),
-                .. Percentiles.Select(percentile => Time(latencies.Percentile(percentile.Share))), Time(latencies.MaxMicroseconds),
-                Time((long)latencies.MeanMicroseconds),
+                .. Percentiles.Select(percentile => FormatTime(latencies.Percentile(percentile.Share))), FormatTime(latencies.MaxMicroseconds),
+                FormatTime((long)latencies.MeanMicroseconds),
             ]);
         }
 
         Tables.Print(table);
-        PrintTroubles(result.Counts);
+        PrintErrors(result.Counts);
     }
 
-    private static void PrintTroubles(LoadCounts counts)
+    private static void PrintErrors(LoadCounts counts)
     {
         Console.WriteLine(
             $"{Show.Count(counts.Errors)} errors"
-            + (counts.Missed > 0 ? $", {Show.Count(counts.Missed)} keys not found" : "")
+            + (counts.NotFound > 0 ? $", {Show.Count(counts.NotFound)} keys not found" : "")
             + (counts.Unanswered > 0 ? $", {Show.Count(counts.Unanswered)} requests unanswered at the end" : ""));
         foreach (var (reason, count) in counts.Reasons) Console.WriteLine($"  {Show.Count(count)} x {reason}");
     }
@@ -77,18 +77,18 @@ internal static class LoadReport
         }
 
         Line($"errors: {result.Counts.Errors}");
-        Line($"not-found: {result.Counts.Missed}");
+        Line($"not-found: {result.Counts.NotFound}");
         Line($"unanswered: {result.Counts.Unanswered}");
         Line($"connections: {result.OpenConnections}");
     }
 
     private static void Line(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 
-    private static void PrintJson(LoadResult result) => JsonOutput.Print(json => json.Object(() =>
+    private static void PrintJson(LoadResult result) => JsonOutput.Print(json => json.WriteObject(() =>
     {
         var plan = result.Plan;
         json.WriteString("kind", plan.Kind);
-        json.Strings("endpoints", plan.Endpoints);
+        json.WriteStrings("endpoints", plan.Endpoints);
         json.WriteNumber("clients", plan.Clients);
         json.WriteNumber("connections", result.OpenConnections);
         json.WriteNumber("value_bytes", plan.ValueBytes);
@@ -96,16 +96,16 @@ internal static class LoadReport
         json.WriteBoolean("serializable", plan.IsSerializable);
         json.WriteNumber("seconds", Math.Round(result.Elapsed.TotalSeconds, 3));
         json.WriteNumber("errors", result.Counts.Errors);
-        json.WriteNumber("not_found", result.Counts.Missed);
+        json.WriteNumber("not_found", result.Counts.NotFound);
         json.WriteNumber("unanswered", result.Counts.Unanswered);
         foreach (var (name, latencies) in Rows(result))
         {
             json.WritePropertyName(name);
-            json.Object(() => WriteLatencies(json, latencies, Rate(latencies, result)));
+            json.WriteObject(() => WriteLatencies(json, latencies, Rate(latencies, result)));
         }
 
         json.WritePropertyName("reasons");
-        json.Objects(result.Counts.Reasons, reason =>
+        json.WriteObjects(result.Counts.Reasons, reason =>
         {
             json.WriteString("reason", reason.Key);
             json.WriteNumber("count", reason.Value);

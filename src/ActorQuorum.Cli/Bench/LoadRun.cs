@@ -6,9 +6,9 @@ namespace ActorQuorum.Cli.Bench;
 internal sealed class LoadRun
 {
     // How long to wait for outstanding responses after the measurement.
-    private static readonly TimeSpan LastAnswers = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Redraw = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly LoadPlan _plan;
     private readonly LoadConnection[] _connections;
@@ -51,9 +51,9 @@ internal sealed class LoadRun
         var filling = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
         var (before, since) = (0, Stopwatch.GetTimestamp());
-        while (await Task.WhenAny(filling, Task.Delay(Redraw, cancellationToken)) != filling && !cancellationToken.IsCancellationRequested)
+        while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling && !cancellationToken.IsCancellationRequested)
         {
-            _progress.Say($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
+            _progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
             if (load.Acknowledged > before) (before, since) = (load.Acknowledged, Stopwatch.GetTimestamp());
             if (Stopwatch.GetElapsedTime(since) < FillTimeout) continue;
             load.End();
@@ -63,7 +63,7 @@ internal sealed class LoadRun
         await filling;
         cancellationToken.ThrowIfCancellationRequested();
         if (load.Acknowledged == _plan.Keys) return;
-        var reason = Total().Reasons is [var most, ..] ? most.Key : "no response";
+        var reason = Total().Reasons is [var mostFrequent, ..] ? mostFrequent.Key : "no response";
         throw new CommandFailedException(
             ExitCode.NoQuorum,
             $"{load.Acknowledged} of {_plan.Keys} keys were written during setup, "
@@ -76,28 +76,28 @@ internal sealed class LoadRun
         var load = new RandomLoad(_plan.Keys, _plan.ReadShare);
         var running = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => Volatile.Read(ref _measureFrom), end.Token), default)));
-        await WatchAsync("warming up", _plan.Warmup, cancellationToken);
+        await ShowProgressAsync("warming up", _plan.Warmup, cancellationToken);
         var from = Stopwatch.GetTimestamp();
-        foreach (var connection in _connections) connection.Recount();
+        foreach (var connection in _connections) connection.ResetCounts();
         Volatile.Write(ref _measureFrom, from);
-        await WatchAsync("", _plan.Duration, cancellationToken);
+        await ShowProgressAsync("", _plan.Duration, cancellationToken);
         var open = OpenConnections;
         load.End();
         var elapsed = Stopwatch.GetElapsedTime(from);
-        end.CancelAfter(LastAnswers);
+        end.CancelAfter(DrainTimeout);
         await running;
         return new(_plan, Total(), elapsed, open);
     }
 
     /// <summary>Shows progress for the given duration. Ctrl-C ends the phase early and keeps the measurements so far.</summary>
-    private async Task WatchAsync(string phase, TimeSpan duration, CancellationToken cancellationToken)
+    private async Task ShowProgressAsync(string phase, TimeSpan duration, CancellationToken cancellationToken)
     {
         var began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) is var elapsed && elapsed < duration && !cancellationToken.IsCancellationRequested)
         {
             var left = duration - elapsed;
-            await Task.Delay(left < Redraw ? left : Redraw, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (phase.Length > 0) _progress.Say(phase);
+            await Task.Delay(left < RedrawInterval ? left : RedrawInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (phase.Length > 0) _progress.ShowMessage(phase);
             else _progress.Show(Stopwatch.GetElapsedTime(began), Total(), OpenConnections);
         }
     }

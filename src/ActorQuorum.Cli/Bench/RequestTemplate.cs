@@ -23,7 +23,7 @@ internal sealed class RequestTemplate
 
     private RequestTemplate(string path, string authority, string? token, bool isTls, IMessage request, ReadOnlySpan<byte> key)
     {
-        HeaderBlock = HeaderBlockOf(path, authority, token, isTls);
+        HeaderBlock = EncodeHeaderBlock(path, authority, token, isTls);
         var body = request.ToByteArray();
         _message = new byte[GrpcPrefixBytes + body.Length];
         BinaryPrimitives.WriteInt32BigEndian(_message.AsSpan(1), body.Length);
@@ -41,7 +41,7 @@ internal sealed class RequestTemplate
 
     public static RequestTemplate Put(Keyspace keys, string authority, int valueBytes, string? token = null, bool isTls = false)
     {
-        var key = keys.Stored(new string('0', KeyDigits));
+        var key = keys.ToStoredKey(new string('0', KeyDigits));
 
         // Random letters compress poorly but are still printable.
         var value = new byte[valueBytes];
@@ -53,7 +53,7 @@ internal sealed class RequestTemplate
 
     public static RequestTemplate Get(Keyspace keys, string authority, bool isSerializable, string? token = null, bool isTls = false)
     {
-        var key = keys.Stored(new string('0', KeyDigits));
+        var key = keys.ToStoredKey(new string('0', KeyDigits));
         return new(
             "/etcdserverpb.KV/Range", authority, token, isTls, new RangeRequest { Key = key, Serializable = isSerializable }, key.Span);
     }
@@ -66,7 +66,7 @@ internal sealed class RequestTemplate
         for (var at = HeadBytes - 1; at >= _digitsAt; at--, key /= 10) into[at] = (byte)('0' + (key % 10));
     }
 
-    private static byte[] HeaderBlockOf(string path, string authority, string? token, bool isTls)
+    private static byte[] EncodeHeaderBlock(string path, string authority, string? token, bool isTls)
     {
         // Static table indexes (RFC 7541 appendix A): 3 is ":method POST", 6 is ":scheme http", 7 is ":scheme https", 4 is ":path", 1
         // is ":authority" and 31 is "content-type".

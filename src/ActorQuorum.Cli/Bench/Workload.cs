@@ -12,16 +12,16 @@ internal enum LoadKind
 /// <summary>Chooses the requests to send. All connections share it.</summary>
 internal abstract class Workload
 {
-    private volatile bool _isOver;
+    private volatile bool _isFinished;
 
-    public bool IsOver => _isOver;
+    public bool IsFinished => _isFinished;
 
-    public void End() => _isOver = true;
+    public void End() => _isFinished = true;
 
     /// <summary>Returns the next request, or false if there is none now.</summary>
     public abstract bool TryNext(Random random, out LoadKind kind, out int key);
 
-    public virtual void Ended(int key, bool isAnswered)
+    public virtual void OnRequestCompleted(int key, bool isAnswered)
     {
     }
 }
@@ -33,14 +33,14 @@ internal sealed class RandomLoad(int keys, double readShare) : Workload
     {
         kind = readShare > 0 && random.NextDouble() < readShare ? LoadKind.Get : LoadKind.Put;
         key = random.Next(keys);
-        return !IsOver;
+        return !IsFinished;
     }
 }
 
 /// <summary>Writes every key, and retries each write until it is acknowledged.</summary>
 internal sealed class FillLoad(int keys) : Workload
 {
-    private readonly ConcurrentQueue<int> _again = new();
+    private readonly ConcurrentQueue<int> _retries = new();
     private int _next = -1;
     private int _acknowledged;
 
@@ -50,16 +50,16 @@ internal sealed class FillLoad(int keys) : Workload
     {
         kind = LoadKind.Put;
         key = 0;
-        if (IsOver) return false;
-        if (_again.TryDequeue(out key)) return true;
+        if (IsFinished) return false;
+        if (_retries.TryDequeue(out key)) return true;
         if (Volatile.Read(ref _next) >= keys) return false;
         key = Interlocked.Increment(ref _next);
         return key < keys;
     }
 
-    public override void Ended(int key, bool isAnswered)
+    public override void OnRequestCompleted(int key, bool isAnswered)
     {
-        if (!isAnswered) _again.Enqueue(key);
+        if (!isAnswered) _retries.Enqueue(key);
         else if (Interlocked.Increment(ref _acknowledged) == keys) End();
     }
 }

@@ -13,13 +13,13 @@ namespace ActorQuorum.Cli.Certificates;
 internal sealed class CertificateFolder : IDisposable
 {
     // Every node certificate includes these hosts, so that commands on the same machine can always connect.
-    private static readonly string[] s_ownHosts = ["localhost", "127.0.0.1", "::1"];
+    private static readonly string[] s_loopbackHosts = ["localhost", "127.0.0.1", "::1"];
 
     // The CA outlives the certificates, so that they can be renewed.
     private static readonly TimeSpan s_authorityLifetime = TimeSpan.FromDays(3650);
 
     // Certificates are backdated because the clocks of other machines may be behind.
-    private static readonly TimeSpan s_clockDifference = TimeSpan.FromHours(1);
+    private static readonly TimeSpan s_clockSkew = TimeSpan.FromHours(1);
 
     private readonly DateTimeOffset _from;
     private readonly DateTimeOffset _until;
@@ -31,12 +31,12 @@ internal sealed class CertificateFolder : IDisposable
     public CertificateFolder(string path, DateTimeOffset now, TimeSpan lifetime)
     {
         Paths = new(Path.GetFullPath(path));
-        (_from, _until) = (now - s_clockDifference, now + lifetime);
+        (_from, _until) = (now - s_clockSkew, now + lifetime);
         PrivateFiles.CreateDirectory(Paths.Folder);
         if (File.Exists(Paths.Authority))
         {
             _authority = new(
-                CertificateFile.ReadOwn(Paths.Authority, Paths.KeyOf(CertificatePaths.AuthorityName), password: null).TargetCertificate);
+                CertificateFile.ReadWithPrivateKey(Paths.Authority, Paths.GetKeyPath(CertificatePaths.AuthorityName), password: null).TargetCertificate);
         }
         else
         {
@@ -53,16 +53,16 @@ internal sealed class CertificateFolder : IDisposable
 
     /// <summary>Creates a node certificate for the given hosts and localhost, unless it already exists.</summary>
     public void AddNode(string name, params IEnumerable<string> hosts) =>
-        Add(name, () => _authority.IssueForNode(name, hosts.Concat(s_ownHosts).Distinct(), _from, _until));
+        Add(name, () => _authority.IssueForNode(name, hosts.Concat(s_loopbackHosts).Distinct(), _from, _until));
 
     /// <summary>Creates a user certificate, unless it already exists.</summary>
-    public void AddUser(string user) => Add(CertificatePaths.FileOfUser(user), () => _authority.IssueForUser(user, _from, _until));
+    public void AddUser(string user) => Add(CertificatePaths.GetUserFileName(user), () => _authority.IssueForUser(user, _from, _until));
 
     public void Dispose() => _authority.Dispose();
 
     private void Add(string file, Func<X509Certificate2> issue)
     {
-        if (File.Exists(Paths.CertificateOf(file))) return;
+        if (File.Exists(Paths.GetCertificatePath(file))) return;
         using var certificate = issue();
         Write(file, certificate);
     }
@@ -71,8 +71,8 @@ internal sealed class CertificateFolder : IDisposable
     {
         // Write the certificate last, so that each certificate has a key.
         using var key = certificate.GetECDsaPrivateKey()!;
-        Write(Paths.KeyOf(name), key.ExportPkcs8PrivateKeyPem());
-        Write(Paths.CertificateOf(name), certificate.ExportCertificatePem());
+        Write(Paths.GetKeyPath(name), key.ExportPkcs8PrivateKeyPem());
+        Write(Paths.GetCertificatePath(name), certificate.ExportCertificatePem());
         _created.Add(name);
     }
 

@@ -9,7 +9,7 @@ internal sealed record CertificatePaths(string Folder)
 {
     public const string AuthorityName = "ca";
 
-    public string Authority => CertificateOf(AuthorityName);
+    public string Authority => GetCertificatePath(AuthorityName);
 
     /// <summary>The TLS settings as HOCON. The node name is a substitution, so all nodes can share the same text.</summary>
     public string Settings
@@ -34,18 +34,18 @@ internal sealed record CertificatePaths(string Folder)
         }
     }
 
-    public static string FileOfUser(string user) => "user-" + user;
+    public static string GetUserFileName(string user) => "user-" + user;
 
-    public string CertificateOf(string name) => Path.Combine(Folder, name + ".crt");
+    public string GetCertificatePath(string name) => Path.Combine(Folder, name + ".crt");
 
-    public string KeyOf(string name) => Path.Combine(Folder, name + ".key");
+    public string GetKeyPath(string name) => Path.Combine(Folder, name + ".key");
 
     /// <summary>Returns the shell command that exports the TLS environment variables for a user.</summary>
-    public string ExportFor(string user)
+    public string GetExportCommand(string user)
     {
-        var file = FileOfUser(user);
+        var file = GetUserFileName(user);
         return $"export {TlsClient.AuthorityVariable}={Authority} "
-            + $"{TlsClient.CertificateVariable}={CertificateOf(file)} {TlsClient.KeyVariable}={KeyOf(file)}";
+            + $"{TlsClient.CertificateVariable}={GetCertificatePath(file)} {TlsClient.KeyVariable}={GetKeyPath(file)}";
     }
 
     private static string Quote(string text) =>

@@ -11,13 +11,13 @@ internal static class EndpointList
 
     public static readonly string[] Default = ["127.0.0.1:2391", "127.0.0.1:2392", "127.0.0.1:2393"];
 
-    private const int MaximumCount = 64;
+    private const int MaxCount = 64;
 
     public static string[] Parse(ArgumentResult result) => Parse("--endpoints", result.Tokens[0].Value, result.AddError);
 
     /// <summary>Returns the endpoints in the first variable that is set, or else the default.</summary>
     /// <exception cref="CommandFailedException">The variable has an invalid address.</exception>
-    public static string[] OfEnvironment()
+    public static string[] FromEnvironment()
     {
         foreach (var variable in Variables)
         {
@@ -28,15 +28,15 @@ internal static class EndpointList
         return Default;
     }
 
-    private static string[] Parse(string source, string text, Action<string> refuse)
+    private static string[] Parse(string source, string text, Action<string> reportError)
     {
         var words = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (words.Length is 0 or > MaximumCount)
-            refuse($"{source} must have 1 to {MaximumCount} addresses, such as 127.0.0.1:2391,127.0.0.1:2392.");
+        if (words.Length is 0 or > MaxCount)
+            reportError($"{source} must have 1 to {MaxCount} addresses, such as 127.0.0.1:2391,127.0.0.1:2392.");
         foreach (var word in words)
         {
             if (EndpointAddress.Parse(word) is null)
-                refuse($"{source}: '{word}' is not host:port, such as 127.0.0.1:2391.");
+                reportError($"{source}: '{word}' is not host:port, such as 127.0.0.1:2391.");
         }
 
         return [.. words.Select(word => EndpointAddress.Parse(word) ?? word).Distinct()];

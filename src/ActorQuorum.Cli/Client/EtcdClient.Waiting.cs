@@ -12,7 +12,7 @@ internal sealed partial class EtcdClient
 
     /// <summary>Makes a call that the server answers later, for example when a lock is free. The call must be safe to retry.</summary>
     public Task<T> WaitAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
-        AskInTurnsAsync(endpoint => endpoint.CallAsync(start, cancellationToken), static () => false, cancellationToken);
+        CallWithFailoverAsync(endpoint => endpoint.CallAsync(start, cancellationToken), static () => false, cancellationToken);
 
     /// <summary>Handles each message of a stream. If a node fails, the stream restarts on another node.</summary>
     /// <exception cref="CommandFailedException">No node has sent a message within this client's timeout.</exception>
@@ -20,7 +20,7 @@ internal sealed partial class EtcdClient
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Action<T> handle, CancellationToken cancellationToken)
     {
         var failingSince = Stopwatch.GetTimestamp();
-        return AskInTurnsAsync(
+        return CallWithFailoverAsync(
             async endpoint =>
             {
                 await endpoint.StreamAsync(start, message =>
@@ -39,7 +39,7 @@ internal sealed partial class EtcdClient
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         new ResumedWatch(_group, timeout).ReadAsync(request, cancellationToken);
 
-    private async Task<T> AskInTurnsAsync<T>(Func<Endpoint, Task<T>> call, Func<bool> isTooLate, CancellationToken cancellationToken)
+    private async Task<T> CallWithFailoverAsync<T>(Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -48,7 +48,7 @@ internal sealed partial class EtcdClient
             {
                 try
                 {
-                    await _group.CheckAnswersAsync(
+                    await _group.EnsureResponsiveAsync(
                         endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
                     return await call(endpoint);
                 }
@@ -58,11 +58,11 @@ internal sealed partial class EtcdClient
                 }
                 catch (CallFailedException e)
                 {
-                    throw GiveUp(e);
+                    throw ToCommandFailure(e);
                 }
             }
 
-            if (isTooLate()) throw GiveUp(new(CallFailure.NoQuorum, string.Join("; ", reasons)));
+            if (hasTimedOut()) throw ToCommandFailure(new(CallFailure.NoQuorum, string.Join("; ", reasons)));
             await Task.Delay(RoundPause, cancellationToken);
         }
     }

@@ -116,14 +116,14 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
         }
         catch (CallFailedException e)
         {
-            throw GiveUp(e);
+            throw ToCommandFailure(e);
         }
     }
 
     /// <summary>Returns the lease API. Its timeout applies to each call separately, so it can be used indefinitely.</summary>
     public QuorumLeases Leases() => new(new ClientGateway(_group, timeout));
 
-    public static CommandFailedException GiveUp(CallFailedException e) => e.Failure switch
+    public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,

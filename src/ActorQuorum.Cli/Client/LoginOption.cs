@@ -16,7 +16,7 @@ internal static class LoginOption
             return new(name, password ?? PasswordPrompt.Ask(name), TimeProvider.System);
         }
 
-        public static Login? OfEnvironment() =>
+        public static Login? FromEnvironment() =>
             Environment.GetEnvironmentVariable(Login.Variable) is { Length: > 0 } user ? Login.Parse(user) : null;
 
         /// <summary>Splits <c>NAME[:PASSWORD]</c>. The password can contain colons.</summary>

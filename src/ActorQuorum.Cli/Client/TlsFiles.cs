@@ -16,7 +16,7 @@ internal static class TlsFiles
         public static string KeyVariable => "AQ_KEY";
 
         /// <summary>Trusts the machine's certificate authorities and presents no client certificate.</summary>
-        public static TlsClient Default => TlsClient.Of(Names);
+        public static TlsClient Default => TlsClient.CreateDefault(Names);
 
         /// <summary>Loads the given files, falling back to the environment variable for each omitted option.</summary>
         /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>

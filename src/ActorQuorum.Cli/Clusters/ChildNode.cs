@@ -81,7 +81,7 @@ internal sealed class ChildNode
             }
 
             if (!_isStopping)
-                ReportDeath(exitCode);
+                ReportUnexpectedExit(exitCode);
             _exited.SetResult(exitCode);
         }
         catch (Exception e)
@@ -93,7 +93,7 @@ internal sealed class ChildNode
     private ProcessStartInfo StartInfo()
     {
         var start = ThisProgram.StartInfo(
-            ["run", "-c", _files.ConfigOf(_name), RunCommand.FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
+            ["run", "-c", _files.GetConfigPath(_name), RunCommand.FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
@@ -119,7 +119,7 @@ internal sealed class ChildNode
             _log.Relay(_name, line);
     }
 
-    private void ReportDeath(int exitCode) => _log.Say(
+    private void ReportUnexpectedExit(int exitCode) => _log.WriteOwnMessage(
         "WRN", $"{_name} has exited ({Describe(exitCode)}). Start it again with: {_files.CommandFor("start", _name)}");
 
     // .NET reports a signal as 128 + signal, like a shell.

@@ -20,7 +20,7 @@ internal static class ClusterControl
         while (true)
         {
             await using var pipe = new NamedPipeServerStream(
-                NameOf(directory), PipeDirection.InOut, 1, PipeTransmissionMode.Byte,
+                GetPipeName(directory), PipeDirection.InOut, 1, PipeTransmissionMode.Byte,
                 PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
             try
             {
@@ -40,7 +40,7 @@ internal static class ClusterControl
     public static async Task SendAsync(string directory, string request)
     {
         await using var pipe = new NamedPipeClientStream(
-            ".", NameOf(directory), PipeDirection.InOut, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
+            ".", GetPipeName(directory), PipeDirection.InOut, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
         string? refusal;
         try
         {
@@ -60,7 +60,7 @@ internal static class ClusterControl
     }
 
     /// <summary>Returns the name of the pipe. It contains a hash, because the path can be too long for a pipe name.</summary>
-    private static string NameOf(string directory) =>
+    private static string GetPipeName(string directory) =>
         "aq-" + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(directory))).AsSpan(0, 8));
 
     private static async Task<string?> ReadAsync(PipeStream pipe, CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// </summary>
 internal sealed class ClusterFiles
 {
-    public const string UsualDirectory = "data/cluster";
+    public const string DefaultDirectory = "data/cluster";
 
     /// <summary>The user whose certificate is created.</summary>
     public const string User = "root";
@@ -25,7 +25,7 @@ internal sealed class ClusterFiles
 
     public string Location => _directory;
 
-    public string ConfigOf(string name) => Path.Combine(_directory, name + ".conf");
+    public string GetConfigPath(string name) => Path.Combine(_directory, name + ".conf");
 
     /// <summary>The certificates that the cluster was created with, or null.</summary>
     public CertificatePaths? Certificates => File.Exists(Paths.Authority) ? Paths : null;
@@ -35,7 +35,7 @@ internal sealed class ClusterFiles
     {
         var relative = Path.GetRelativePath(Environment.CurrentDirectory, _directory);
         string[] words = ["cluster", verb, node];
-        return ThisProgram.TypedLine(relative == UsualDirectory ? words : [.. words, "--data-dir", _directory]);
+        return ThisProgram.FormatCommandLine(relative == DefaultDirectory ? words : [.. words, "--data-dir", _directory]);
     }
 
     private CertificatePaths Paths => new(Path.Combine(_directory, "certs"));
@@ -47,15 +47,15 @@ internal sealed class ClusterFiles
     /// existing files, or the default for a new cluster.
     /// </summary>
     /// <exception cref="CommandFailedException">The files describe a different cluster.</exception>
-    public IReadOnlyList<MemberOptions> WriteOrRead(int? nodes, int? basePort, bool tls = false)
+    public IReadOnlyList<MemberOptions> GetOrCreateMembers(int? nodes, int? basePort, bool tls = false)
     {
         if (!File.Exists(SharedConfig))
             Write(Plan(nodes ?? 3, new PortPlan(basePort ?? PortPlan.DefaultBasePort)), tls);
 
-        var options = NodeOptionsReader.Load(ConfigOf("n1"), null);
+        var options = NodeOptionsReader.Load(GetConfigPath("n1"), null);
         var members = options.Members;
         if (tls && options.Server.Tls is null) throw Mismatch("no TLS", "no --tls");
-        if (nodes is { } wanted && wanted != members.Count)
+        if (nodes is { } requestedCount && requestedCount != members.Count)
             throw Mismatch($"{members.Count} nodes", $"--nodes {members.Count}");
         if (basePort is { } port && Plan(members.Count, new PortPlan(port)) is var planned && !planned.SequenceEqual(members))
             throw Mismatch($"other ports ({members[0].Client}, ...)", "no --base-port");
@@ -74,12 +74,12 @@ internal sealed class ClusterFiles
         {
             Directory.CreateDirectory(_directory);
             foreach (var member in members)
-                File.WriteAllText(ConfigOf(member.Name), NodeConfig(member.Name));
+                File.WriteAllText(GetConfigPath(member.Name), NodeConfig(member.Name));
 
             // Move cluster.conf into place last, so that its presence implies that all other files exist.
-            var aside = SharedConfig + ".new";
-            File.WriteAllText(aside, MembersConfig(members) + (tls ? CreateCertificates(members) : ""));
-            File.Move(aside, SharedConfig);
+            var temporaryPath = SharedConfig + ".new";
+            File.WriteAllText(temporaryPath, MembersConfig(members) + (tls ? CreateCertificates(members) : ""));
+            File.Move(temporaryPath, SharedConfig);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -6,10 +6,10 @@ namespace ActorQuorum.Cli.Clusters;
 internal sealed class MergedLog
 {
     /// <summary>Shown instead of a node name on messages from the <c>cluster</c> command itself.</summary>
-    private const string Own = "--";
+    private const string OwnLabel = "--";
 
     private readonly Lock _lock = new();
-    private readonly bool _coloured = Palette.IsWanted;
+    private readonly bool _coloured = Palette.IsEnabled;
 
     public void Relay(string node, string line)
     {
@@ -17,7 +17,7 @@ internal sealed class MergedLog
         Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
     }
 
-    public void Say(string mark, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), mark, Own, text));
+    public void WriteOwnMessage(string mark, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), mark, OwnLabel, text));
 
     private void Write(LogLine line)
     {

@@ -7,8 +7,8 @@ namespace ActorQuorum.Cli.Clusters;
 internal readonly record struct PortPlan(int BasePort)
 {
     public const int DefaultBasePort = 2390;
-    public const int MaximumNodes = 9;
-    public const int MaximumBasePort = IPEndPoint.MaxPort - PeerOffset - MaximumNodes;
+    public const int MaxNodes = 9;
+    public const int MaxBasePort = IPEndPoint.MaxPort - PeerOffset - MaxNodes;
 
     // With the default base port 2390, n1, n2 and n3 use 7101, 7102 and 7103, as in config/.
     private const int PeerOffset = 4710;
@@ -18,7 +18,7 @@ internal readonly record struct PortPlan(int BasePort)
     public int PeerPort(int number) => BasePort + PeerOffset + number;
 
     /// <exception cref="CommandFailedException">A port is in use. The message says which one, and what to do.</exception>
-    public static void CheckFree(string address, string use)
+    public static void CheckFree(string address, string purpose)
     {
         var endpoint = IPEndPoint.Parse(address);
         try
@@ -30,7 +30,7 @@ internal readonly record struct PortPlan(int BasePort)
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
-                $"port {endpoint.Port} ({use}) is in use: stop the program that is using it, "
+                $"port {endpoint.Port} ({purpose}) is in use: stop the program that is using it, "
                 + "or choose other ports with --base-port and another --data-dir. Nothing was started.",
                 e);
         }

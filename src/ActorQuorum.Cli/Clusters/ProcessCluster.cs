@@ -40,7 +40,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
             throw new CommandFailedException(ExitCode.Failed, "all nodes have exited.");
         }
 
-        _log.Say("INF", "stopping all nodes");
+        _log.WriteOwnMessage("INF", "stopping all nodes");
         await listening.CancelAsync();
         await StopAsync(allExited);
         return ExitCode.Ok;
@@ -88,7 +88,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Say("WRN", $"`aq cluster kill` and `aq cluster start` cannot reach this process: {e.Message}");
+            _log.WriteOwnMessage("WRN", $"`aq cluster kill` and `aq cluster start` cannot reach this process: {e.Message}");
         }
     }
 
@@ -128,13 +128,13 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
     private void PrintHint()
     {
         var endpoints = string.Join(',', members.Select(member => member.Client));
-        var isUsual = endpoints == string.Join(',', EndpointList.Default);
-        string[] tail = isUsual ? [] : ["--endpoints", endpoints];
+        var isDefault = endpoints == string.Join(',', EndpointList.Default);
+        string[] tail = isDefault ? [] : ["--endpoints", endpoints];
         Console.WriteLine($"{members.Count} nodes on this machine. Clients (etcd v3, gRPC): {endpoints}");
         Console.WriteLine("Try in another terminal:");
-        if (files.Certificates is { } certificates) Console.WriteLine($"  {certificates.ExportFor(ClusterFiles.User)}");
+        if (files.Certificates is { } certificates) Console.WriteLine($"  {certificates.GetExportCommand(ClusterFiles.User)}");
         foreach (string[] words in (string[][])[["put", "greeting", "hello"], ["get", "greeting"], ["status"]])
-            Console.WriteLine("  " + ThisProgram.TypedLine([.. words, .. tail]));
+            Console.WriteLine("  " + ThisProgram.FormatCommandLine([.. words, .. tail]));
         var options = files.Certificates is null
             ? ""
             : $"--cacert ${TlsClient.AuthorityVariable} --cert ${TlsClient.CertificateVariable} --key ${TlsClient.KeyVariable} ";

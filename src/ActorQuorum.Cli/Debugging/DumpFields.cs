@@ -10,7 +10,7 @@ internal static class DumpFields
     private const string PeerPrefix = "to ";
 
     /// <summary>Returns the display names and values of a node's fields.</summary>
-    public static IEnumerable<(string Name, string Value)> Of(DumpResponse dump) =>
+    public static IEnumerable<(string Name, string Value)> GetFields(DumpResponse dump) =>
     [
         ("id", Show.Id(dump.Header.MemberId)),
         ("cluster", Show.Id(dump.Header.ClusterId)),
@@ -28,14 +28,14 @@ internal static class DumpFields
         ("log size", Show.Size(dump.LogSizeBytes)),
         ("revision", Number(dump.Header.Revision)),
         .. dump.Queues.Select(queue => (queue.Name, queue.Limit > 0 ? $"{queue.Length} of {queue.Limit}" : Number(queue.Length))),
-        .. dump.Peers.Select(peer => (PeerPrefix + peer.Name, Sending(peer))),
+        .. dump.Peers.Select(peer => (PeerPrefix + peer.Name, DescribeConnection(peer))),
     ];
 
     /// <summary>Whether a field is about the connection to a member.</summary>
     public static bool IsPeer(string name) => name.StartsWith(PeerPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the leader's view of a follower.</summary>
-    public static IEnumerable<(string Name, string Value)> Of(Follower follower, long lastIndex) =>
+    public static IEnumerable<(string Name, string Value)> GetFields(Follower follower, long lastIndex) =>
     [
         ("match", Number(follower.MatchIndex)),
         ("next", Number(follower.NextIndex)),
@@ -45,7 +45,7 @@ internal static class DumpFields
         ("heard", string.Create(CultureInfo.InvariantCulture, $"{follower.SinceHeardMs} ms ago")),
     ];
 
-    private static string Sending(Peer peer) =>
+    private static string DescribeConnection(Peer peer) =>
         peer.Connected
             ? string.Create(CultureInfo.InvariantCulture, $"{peer.QueuedMessages} queued, {Show.Size(peer.QueuedBytes)}")
             : "not connected";

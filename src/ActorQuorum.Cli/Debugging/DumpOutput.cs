@@ -29,18 +29,18 @@ internal static class DumpOutput
         }
 
         if (dumps.Length == 1) return;
-        foreach (var silent in dumps.Where(dump => dump.Dump is null))
-            Console.WriteLine($"{silent.Name} at {silent.Address}: {silent.Reason}");
+        foreach (var failure in dumps.Where(dump => dump.Dump is null))
+            Console.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
     }
 
     private static Table NodeTable(NodeDump[] answers)
     {
         var table = Tables.Create(["", .. answers.Select(dump => Markup.Escape(dump.Name))]);
         table.AddRow(["endpoint", .. answers.Select(dump => Markup.Escape(dump.Address))]);
-        var fields = answers.Select(dump => DumpFields.Of(dump.Dump!).ToArray()).ToArray();
+        var fields = answers.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
         foreach (var name in Names(fields))
             table.AddRow(
-                [Markup.Escape(name), .. fields.Select(of => Cell(name, of.FirstOrDefault(field => field.Name == name).Value ?? ""))]);
+                [Markup.Escape(name), .. fields.Select(nodeFields => Cell(name, nodeFields.FirstOrDefault(field => field.Name == name).Value ?? ""))]);
         return table;
     }
 
@@ -49,7 +49,7 @@ internal static class DumpOutput
     /// </summary>
     private static IEnumerable<string> Names((string Name, string Value)[][] fields)
     {
-        var names = fields.SelectMany(of => of.Select(field => field.Name)).Distinct().ToArray();
+        var names = fields.SelectMany(nodeFields => nodeFields.Select(field => field.Name)).Distinct().ToArray();
         return
         [
             .. names.Where(name => !DumpFields.IsPeer(name)),
@@ -68,7 +68,7 @@ internal static class DumpOutput
     private static Table FollowerTable(DumpResponse leader)
     {
         var rows = leader.Followers
-            .Select(follower => (follower.Name, Fields: DumpFields.Of(follower, leader.LastIndex).ToArray()))
+            .Select(follower => (follower.Name, Fields: DumpFields.GetFields(follower, leader.LastIndex).ToArray()))
             .ToArray();
         var table = Tables.Create(["follower", .. rows[0].Fields.Select(field => field.Name)]);
         foreach (var (name, fields) in rows) table.AddRow([Markup.Escape(name), .. fields.Select(field => Cell(field.Name, field.Value))]);
@@ -87,18 +87,18 @@ internal static class DumpOutput
                 continue;
             }
 
-            foreach (var (name, value) in DumpFields.Of(answer)) Console.WriteLine($"{dump.Name}.{Word(name)}: {value}");
+            foreach (var (name, value) in DumpFields.GetFields(answer)) Console.WriteLine($"{dump.Name}.{Hyphenate(name)}: {value}");
             foreach (var follower in answer.Followers)
             {
-                foreach (var (name, value) in DumpFields.Of(follower, answer.LastIndex))
-                    Console.WriteLine($"{dump.Name}.follower.{follower.Name}.{Word(name)}: {value}");
+                foreach (var (name, value) in DumpFields.GetFields(follower, answer.LastIndex))
+                    Console.WriteLine($"{dump.Name}.follower.{follower.Name}.{Hyphenate(name)}: {value}");
             }
         }
     }
 
-    private static string Word(string name) => name.Replace(' ', '-');
+    private static string Hyphenate(string name) => name.Replace(' ', '-');
 
-    private static void PrintJson(NodeDump[] dumps) => JsonOutput.Print(json => json.Objects(dumps, dump =>
+    private static void PrintJson(NodeDump[] dumps) => JsonOutput.Print(json => json.WriteObjects(dumps, dump =>
     {
         json.WriteString("name", dump.Name);
         json.WriteString("endpoint", dump.Address);
@@ -116,7 +116,7 @@ internal static class DumpOutput
         json.WriteString("leader", dump.LeaderName);
         json.WriteBoolean("may_vote", dump.Proven);
         json.WritePropertyName("log");
-        json.Object(() =>
+        json.WriteObject(() =>
         {
             json.WriteNumber("first", dump.FirstIndex);
             json.WriteNumber("last", dump.LastIndex);
@@ -128,9 +128,9 @@ internal static class DumpOutput
         });
         json.WriteNumber("revision", dump.Header.Revision);
         json.WritePropertyName("followers");
-        json.Objects(dump.Followers, follower => WriteFollower(json, follower));
+        json.WriteObjects(dump.Followers, follower => WriteFollower(json, follower));
         json.WritePropertyName("peers");
-        json.Objects(dump.Peers, peer =>
+        json.WriteObjects(dump.Peers, peer =>
         {
             json.WriteString("name", peer.Name);
             json.WriteBoolean("connected", peer.Connected);
@@ -138,7 +138,7 @@ internal static class DumpOutput
             json.WriteNumber("queued_bytes", peer.QueuedBytes);
         });
         json.WritePropertyName("queues");
-        json.Objects(dump.Queues, queue =>
+        json.WriteObjects(dump.Queues, queue =>
         {
             json.WriteString("name", queue.Name);
             json.WriteNumber("length", queue.Length);

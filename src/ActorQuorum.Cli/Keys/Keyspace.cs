@@ -43,29 +43,29 @@ internal sealed class Keyspace
         return Default;
     }
 
-    public ByteString Stored(string key) => IsDefault ? ByteString.CopyFromUtf8(key) : Join(key);
+    public ByteString ToStoredKey(string key) => IsDefault ? ByteString.CopyFromUtf8(key) : Join(key);
 
     /// <summary>Returns the key without the prefix of the namespace.</summary>
-    public ByteString Shown(ByteString stored) =>
+    public ByteString ToDisplayKey(ByteString stored) =>
         stored.Span.StartsWith(_prefix.Span) ? ByteString.CopyFrom(stored.Span[_prefix.Length..]) : stored;
 
     /// <summary>Returns the range of stored keys for the arguments of a command.</summary>
     public (ByteString First, ByteString End) Range(
         string key, string? end, bool isPrefix, bool isFromKey) => (end, isPrefix, isFromKey) switch
     {
-        (null, false, false) => (Stored(NotEmpty(key)), ByteString.Empty),
+        (null, false, false) => (ToStoredKey(NotEmpty(key)), ByteString.Empty),
         ("", false, false) => throw new CommandFailedException(
             ExitCode.Usage, "RANGE_END is empty: omit it for a single key, or use --from-key for all keys from KEY on."),
-        (not null, false, false) => (FirstAtLeast(key), Stored(end)),
-        (null, true, false) => key.Length == 0 ? (FirstAtLeast(key), End) : (Stored(key), KeyRange.EndOfPrefix(Stored(key))),
-        (null, false, true) => (FirstAtLeast(key), End),
+        (not null, false, false) => (GetRangeStart(key), ToStoredKey(end)),
+        (null, true, false) => key.Length == 0 ? (GetRangeStart(key), End) : (ToStoredKey(key), KeyRange.EndOfPrefix(ToStoredKey(key))),
+        (null, false, true) => (GetRangeStart(key), End),
         _ => throw new CommandFailedException(ExitCode.Usage, "use only one of RANGE_END, --prefix and --from-key."),
     };
 
     /// <summary>
     /// Returns the first key of a range. The API does not accept an empty key, so a range with all keys begins with a zero byte.
     /// </summary>
-    private ByteString FirstAtLeast(string key) => key.Length == 0 && IsDefault ? FirstKey : Stored(key);
+    private ByteString GetRangeStart(string key) => key.Length == 0 && IsDefault ? FirstKey : ToStoredKey(key);
 
     private static string NotEmpty(string key) =>
         key.Length > 0 ? key : throw new CommandFailedException(ExitCode.Usage, "KEY is empty: pass a key, or --prefix for all keys.");

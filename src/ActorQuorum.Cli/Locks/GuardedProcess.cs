@@ -33,22 +33,22 @@ internal static partial class GuardedProcess
         }
 
         // The terminal sends Ctrl-C to all foreground processes, so forwarding it would deliver it twice.
-        var hasKeyboard = Terminal.IsForeground();
-        using var interrupt = Forward(PosixSignal.SIGINT, hasKeyboard ? null : Interrupt, process);
-        using var quit = Forward(PosixSignal.SIGQUIT, hasKeyboard ? null : Quit, process);
+        var isForeground = Terminal.IsForeground();
+        using var interrupt = Forward(PosixSignal.SIGINT, isForeground ? null : Interrupt, process);
+        using var quit = Forward(PosixSignal.SIGQUIT, isForeground ? null : Quit, process);
         using var hangUp = Forward(PosixSignal.SIGHUP, HangUp, process);
         using var terminate = Forward(PosixSignal.SIGTERM, Terminate, process);
-        await using var ask = session.Lease.AtRisk.Register(() => Send(process, Terminate));
-        await using var force = session.Lease.Lost.Register(() => process.Kill(entireProcessTree: true));
+        await using var terminateAtRisk = session.Lease.AtRisk.Register(() => Send(process, Terminate));
+        await using var killOnLoss = session.Lease.Lost.Register(() => process.Kill(entireProcessTree: true));
         await process.WaitForExitAsync();
-        return session.Lease.AtRisk.IsCancellationRequested ? throw session.Lost() : process.ExitCode;
+        return session.Lease.AtRisk.IsCancellationRequested ? throw session.CreateLostException() : process.ExitCode;
     }
 
     private static PosixSignalRegistration Forward(PosixSignal signal, int? number, Process process) =>
         PosixSignalRegistration.Create(signal, context =>
         {
             context.Cancel = true;
-            if (number is { } known) Send(process, known);
+            if (number is { } signalNumber) Send(process, signalNumber);
         });
 
     private static void Send(Process process, int signal)

@@ -13,59 +13,59 @@ namespace ActorQuorum.Cli.Locks;
 /// <param name="connect">Creates a client with the given timeout.</param>
 /// <param name="client">The client that renews the lease.</param>
 /// <param name="lease">The lease of the key.</param>
-/// <param name="what">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
-internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string what)
+/// <param name="subject">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
+internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string subject)
     : IAsyncDisposable
 {
     private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan s_silentTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_explainDelay = TimeSpan.FromSeconds(1);
     private readonly StopSignals _signals = new();
 
     public RenewedLease Lease => lease;
 
-    public static async Task<LeaseSession> StartAsync(Func<TimeSpan, EtcdClient> connect, TimeSpan timeToLive, string what)
+    public static async Task<LeaseSession> StartAsync(Func<TimeSpan, EtcdClient> connect, TimeSpan timeToLive, string subject)
     {
         var client = connect(timeToLive);
         try
         {
-            return new(connect, client, await RenewedLease.GrantAsync(client.Leases(), timeToLive, TimeProvider.System), what);
+            return new(connect, client, await RenewedLease.GrantAsync(client.Leases(), timeToLive, TimeProvider.System), subject);
         }
         catch (QuorumException e)
         {
             client.Dispose();
-            throw e.InnerException is CallFailedException failed ? EtcdClient.GiveUp(failed) : new(ExitCode.Failed, e.Message, e);
+            throw e.InnerException is CallFailedException failed ? EtcdClient.ToCommandFailure(failed) : new(ExitCode.Failed, e.Message, e);
         }
     }
 
     /// <summary>Waits until this client acquires the lock or wins the election. Prints the reason if the wait is long.</summary>
     /// <returns>This client's key, read back from the store, or null if the process was asked to stop.</returns>
-    public async Task<RangeResponse?> WinAsync<T>(
-        Keyspace keys, string name, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> call, Func<T, ByteString> keyOf, TimeSpan limit)
+    public async Task<RangeResponse?> AcquireAsync<T>(
+        Keyspace keys, string name, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> call, Func<T, ByteString> getKey, TimeSpan limit)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, lease.Lost);
         stop.CancelAfter(limit);
-        using var won = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
+        using var waitEnded = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
 
         // Not awaited, because the node that ExplainAsync queries may hang.
-        _ = ExplainAsync(keys, name, won.Token);
+        _ = ExplainAsync(keys, name, waitEnded.Token);
         try
         {
-            using var waiting = connect(Timeout.InfiniteTimeSpan);
-            var key = keyOf(await waiting.WaitAsync(call, stop.Token));
-            using var reading = connect(s_readTimeout);
-            var answer = await reading.GetAsync(new RangeRequest { Key = key });
-            return answer.Kvs.Count > 0 ? answer : throw Lost();
+            using var waitClient = connect(Timeout.InfiniteTimeSpan);
+            var key = getKey(await waitClient.WaitAsync(call, stop.Token));
+            using var readClient = connect(s_readTimeout);
+            var answer = await readClient.GetAsync(new RangeRequest { Key = key });
+            return answer.Kvs.Count > 0 ? answer : throw CreateLostException();
         }
         catch (OperationCanceledException)
         {
-            if (lease.Lost.IsCancellationRequested) throw Lost();
+            if (lease.Lost.IsCancellationRequested) throw CreateLostException();
             return _signals.Requested.IsCancellationRequested
                 ? null
-                : throw new CommandFailedException(ExitCode.Failed, $"another client has {what}");
+                : throw new CommandFailedException(ExitCode.Failed, $"another client has {subject}");
         }
         finally
         {
-            await won.CancelAsync();
+            await waitEnded.CancelAsync();
         }
     }
 
@@ -75,22 +75,22 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, lease.Lost);
         await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!_signals.Requested.IsCancellationRequested) throw Lost();
+        if (!_signals.Requested.IsCancellationRequested) throw CreateLostException();
     }
 
-    public CommandFailedException Lost() => new(ExitCode.Failed, $"lost {what}: {lease.Reason}");
+    public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {lease.Reason}");
 
-    private async Task ExplainAsync(Keyspace keys, string name, CancellationToken won)
+    private async Task ExplainAsync(Keyspace keys, string name, CancellationToken waitEnded)
     {
-        await Task.Delay(s_silentTime, won).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (won.IsCancellationRequested) return;
+        await Task.Delay(s_explainDelay, waitEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (waitEnded.IsCancellationRequested) return;
         try
         {
-            var request = Candidate.First(keys.Stored(name));
-            request.Limit = WaitReason.MaximumKeys;
+            var request = Candidate.First(keys.ToStoredKey(name));
+            request.Limit = WaitReason.MaxKeys;
             using var etcd = connect(s_readTimeout);
             var candidates = (await etcd.GetAsync(request)).Kvs;
-            if (!won.IsCancellationRequested && WaitReason.Find(candidates, lease.Id, keys, what) is { } reason)
+            if (!waitEnded.IsCancellationRequested && WaitReason.Find(candidates, lease.Id, keys, subject) is { } reason)
                 CommandLine.WriteError(reason);
         }
         catch (CommandFailedException)

@@ -7,23 +7,23 @@ namespace ActorQuorum.Cli.Locks;
 /// <summary>Explains why a client is waiting for a lock or an election.</summary>
 internal static class WaitReason
 {
-    public const int MaximumKeys = 100;
+    public const int MaxKeys = 100;
 
     // The value of an election can be long, and contain control characters.
     private const int MaxHolderLength = 256;
 
     /// <summary>Returns the reason, or null if no other client has the lock.</summary>
     /// <remarks>The candidates must be sorted by creation revision.</remarks>
-    public static string? Find(IEnumerable<KeyValue> candidates, long lease, Keyspace keys, string what)
+    public static string? Find(IEnumerable<KeyValue> candidates, long lease, Keyspace keys, string subject)
     {
-        var before = candidates.TakeWhile(candidate => candidate.Lease != lease).ToList();
-        if (before.Find(key => key.Lease == 0) is { } ordinary)
-            return $"waiting for {what}: the key {Shown(ordinary)} is blocking it. "
+        var predecessors = candidates.TakeWhile(candidate => candidate.Lease != lease).ToList();
+        if (predecessors.Find(key => key.Lease == 0) is { } unleasedKey)
+            return $"waiting for {subject}: the key {FormatKey(unleasedKey)} is blocking it. "
                 + "It has no lease, so it does not expire: delete it, or choose another name.";
-        if (before is not [var holder, ..]) return null;
+        if (predecessors is not [var holder, ..]) return null;
         var who = holder.Value.IsEmpty ? "" : $" ({PairTable.Text(holder.Value, MaxHolderLength)})";
-        return $"waiting for {what}, held by {Shown(holder)}{who}";
+        return $"waiting for {subject}, held by {FormatKey(holder)}{who}";
 
-        string Shown(KeyValue key) => keys.Shown(key.Key).ToStringUtf8();
+        string FormatKey(KeyValue key) => keys.ToDisplayKey(key.Key).ToStringUtf8();
     }
 }

@@ -8,21 +8,21 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>Writes log events on its own thread, so that a stopped terminal (Ctrl-S) cannot block a node.</summary>
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
-    private const int QueuedEvents = 4096;
-    private static readonly TimeSpan LastWordTimeout = TimeSpan.FromMilliseconds(500);
+    private const int MaxQueuedEvents = 4096;
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly MessageTemplate DroppedTemplate =
         new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow");
 
     private readonly Channel<LogEvent> _queue =
-        Channel.CreateBounded<LogEvent>(new BoundedChannelOptions(QueuedEvents) { SingleReader = true });
+        Channel.CreateBounded<LogEvent>(new BoundedChannelOptions(MaxQueuedEvents) { SingleReader = true });
 
-    private readonly ILogEventSink _slow;
+    private readonly ILogEventSink _inner;
     private readonly Thread _thread;
     private int _dropped;
 
-    public BackgroundSink(ILogEventSink slow)
+    public BackgroundSink(ILogEventSink inner)
     {
-        _slow = slow;
+        _inner = inner;
         _thread = new Thread(Write) { IsBackground = true, Name = "log" };
         _thread.Start();
     }
@@ -36,8 +36,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     public void Dispose()
     {
         _queue.Writer.TryComplete();
-        if (_thread.Join(LastWordTimeout))
-            (_slow as IDisposable)?.Dispose();
+        if (_thread.Join(FlushTimeout))
+            (_inner as IDisposable)?.Dispose();
     }
 
     private void Write()
@@ -46,9 +46,9 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         {
             while (_queue.Reader.TryRead(out var logEvent))
             {
-                _slow.Emit(logEvent);
+                _inner.Emit(logEvent);
                 if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
-                    _slow.Emit(Dropped(logEvent.Timestamp, dropped));
+                    _inner.Emit(Dropped(logEvent.Timestamp, dropped));
             }
         }
     }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Logging;
 internal static class LogCategories
 {
     /// <summary>Returns the sources whose level is overridden. Source names match by prefix.</summary>
-    public static IEnumerable<(string Source, LogEventLevel Level)> Of(CategoryLevels levels)
+    public static IEnumerable<(string Source, LogEventLevel Level)> GetOverrides(CategoryLevels levels)
     {
         (string Source, LogLevel? Level)[] categories =
         [

@@ -12,7 +12,7 @@ internal sealed class LogLineFormatter(bool coloured) : ITextFormatter
 
     public void Format(LogEvent logEvent, TextWriter output)
     {
-        var node = NodeName.Of(logEvent);
+        var node = NodeNameEnricher.Get(logEvent);
         var line = new LogLine(LogLine.Stamp(logEvent.Timestamp), Mark(logEvent), node, Message(logEvent, node + " "));
         output.WriteLine(coloured ? Palette.Paint(line) : line.ToString());
         if (logEvent.Exception is { } exception)
@@ -32,7 +32,7 @@ internal sealed class LogLineFormatter(bool coloured) : ITextFormatter
 
     private static string Mark(LogEvent logEvent) => logEvent.Level switch
     {
-        LogEventLevel.Information when RoleChange.Is(logEvent) => LogLine.RoleMark,
+        LogEventLevel.Information when RoleChange.Matches(logEvent) => LogLine.RoleMark,
         LogEventLevel.Verbose => "VRB",
         LogEventLevel.Debug => "DBG",
         LogEventLevel.Information => "INF",

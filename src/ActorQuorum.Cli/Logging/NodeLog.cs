@@ -18,15 +18,15 @@ internal static class NodeLog
     {
         var log = new LoggerConfiguration()
             .MinimumLevel.Is(debug ? LogEventLevel.Debug : LogCategories.Level(logging.Level))
-            .Enrich.With(new NodeName(name));
-        foreach (var (source, level) in LogCategories.Of(logging.Levels))
+            .Enrich.With(new NodeNameEnricher(name));
+        foreach (var (source, level) in LogCategories.GetOverrides(logging.Levels))
             log.MinimumLevel.Override(source, level);
 
-        WriteTo(log, to => to.Console(FormatterOf(logging.ConsoleFormat, Palette.IsWanted)));
+        WriteTo(log, to => to.Console(CreateFormatter(logging.ConsoleFormat, Palette.IsEnabled)));
         if (logging.File is { } file)
         {
             WriteTo(log, to => to.File(
-                FormatterOf(file.Format, coloured: false), file.Path,
+                CreateFormatter(file.Format, coloured: false), file.Path,
                 fileSizeLimitBytes: file.SizeLimitBytes, rollOnFileSizeLimit: true, retainedFileCountLimit: file.Keep,
                 hooks: new PrivateLogFiles()));
         }
@@ -35,8 +35,8 @@ internal static class NodeLog
     }
 
     private static void WriteTo(LoggerConfiguration log, Action<LoggerSinkConfiguration> sink) =>
-        log.WriteTo.Sink(LoggerSinkConfiguration.Wrap(slow => new BackgroundSink(slow), sink));
+        log.WriteTo.Sink(LoggerSinkConfiguration.Wrap(inner => new BackgroundSink(inner), sink));
 
-    private static ITextFormatter FormatterOf(LogFormat format, bool coloured) =>
+    private static ITextFormatter CreateFormatter(LogFormat format, bool coloured) =>
         format == LogFormat.Json ? new JsonFormatter(renderMessage: true) : new LogLineFormatter(coloured);
 }

@@ -18,7 +18,7 @@ internal static class Palette
     ];
 
     /// <summary>Whether standard output is a terminal that supports colours (https://no-color.org).</summary>
-    public static bool IsWanted =>
+    public static bool IsEnabled =>
         !Console.IsOutputRedirected && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))
         && Environment.GetEnvironmentVariable("TERM") != "dumb" && Spectre.Console.AnsiConsole.Profile.Capabilities.Ansi;
 

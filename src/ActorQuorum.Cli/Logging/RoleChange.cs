@@ -5,9 +5,9 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>Recognizes a change of role: the event has a term or epoch, and a new role, leader or master.</summary>
 internal static class RoleChange
 {
-    public static bool Is(LogEvent logEvent) =>
-        (Names(logEvent, "Term") && (Names(logEvent, "To") || Names(logEvent, "Leader")))
-        || (Names(logEvent, "Epoch") && (Names(logEvent, "To") || Names(logEvent, "Master")));
+    public static bool Matches(LogEvent logEvent) =>
+        (HasProperty(logEvent, "Term") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Leader")))
+        || (HasProperty(logEvent, "Epoch") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Master")));
 
-    private static bool Names(LogEvent logEvent, string property) => logEvent.Properties.ContainsKey(property);
+    private static bool HasProperty(LogEvent logEvent, string property) => logEvent.Properties.ContainsKey(property);
 }

@@ -18,7 +18,7 @@ internal static class ClusterJoinCheck
     /// <summary>
     /// A short timeout for a node that has joined before. It only checks the cluster id, and can start without a response.
     /// </summary>
-    private static readonly TimeSpan LookTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the settings with the cluster to join.</summary>
     /// <exception cref="CommandFailedException">
@@ -26,14 +26,14 @@ internal static class ClusterJoinCheck
     /// </exception>
     public static async Task<NodeOptions> PrepareAsync(NodeOptions options, string endpoint)
     {
-        var before = JoinedBefore(options);
-        using var etcd = new EtcdClient([endpoint], before is null ? Timeout : LookTimeout, tls: TlsClient.Load());
+        var previousJoin = FindPreviousJoin(options);
+        using var etcd = new EtcdClient([endpoint], previousJoin is null ? Timeout : RejoinTimeout, tls: TlsClient.Load());
         MemberListResponse answer;
         try
         {
-            answer = await etcd.MembersAsync(isLinearizable: before is null);
+            answer = await etcd.MembersAsync(isLinearizable: previousJoin is null);
         }
-        catch (CommandFailedException) when (before is not null)
+        catch (CommandFailedException) when (previousJoin is not null)
         {
             return options;
         }
@@ -42,20 +42,20 @@ internal static class ClusterJoinCheck
             throw new CommandFailedException(e.ExitCode, $"{options.Name} cannot join: {e.Message}", e);
         }
 
-        if (before is not null)
+        if (previousJoin is not null)
         {
-            return answer.Header.ClusterId == before.ClusterId
+            return answer.Header.ClusterId == previousJoin.ClusterId
                 ? options
                 : throw new CommandFailedException(
                     ExitCode.Failed,
-                    $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {before.ClusterId:x}, "
+                    $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {previousJoin.ClusterId:x}, "
                     + $"but {endpoint} belongs to {answer.Header.ClusterId:x}. "
                     + "Start it without --join, or give it its own data directory.");
         }
 
         try
         {
-            return options with { Join = ClusterJoin.Find(options, answer.Header.ClusterId, [.. answer.Members.Select(MemberOf)]) };
+            return options with { Join = ClusterJoin.Find(options, answer.Header.ClusterId, [.. answer.Members.Select(ToMemberInfo)]) };
         }
         catch (InvalidOperationException e)
         {
@@ -63,11 +63,11 @@ internal static class ClusterJoinCheck
         }
     }
 
-    private static ClusterJoin? JoinedBefore(NodeOptions options)
+    private static ClusterJoin? FindPreviousJoin(NodeOptions options)
     {
         try
         {
-            return NodeIdentity.JoinedBefore(new LocalFileSystem(), options);
+            return NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -75,10 +75,10 @@ internal static class ClusterJoinCheck
         }
     }
 
-    private static MemberInfo MemberOf(Member member) => new(
-        new MemberId(member.ID), member.Name, AddressOf(member.PeerURLs), AddressOf(member.ClientURLs)) { IsLearner = member.IsLearner };
+    private static MemberInfo ToMemberInfo(Member member) => new(
+        new MemberId(member.ID), member.Name, GetAddress(member.PeerURLs), GetAddress(member.ClientURLs)) { IsLearner = member.IsLearner };
 
-    private static string AddressOf(IEnumerable<string> urls) =>
+    private static string GetAddress(IEnumerable<string> urls) =>
         urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
             ? EndpointAddress.HostAndPort(found)
             : "";

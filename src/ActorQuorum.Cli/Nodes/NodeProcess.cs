@@ -52,22 +52,22 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>Stops the node, which remains a cluster member. Only a running role script can extend the stop timeout.</summary>
     /// <param name="request">How the stop was requested.</param>
-    /// <param name="again">Completes when the stop is requested again. The process then stops waiting.</param>
-    public async Task StopAsync(StopRequest request, Task again)
+    /// <param name="requestedAgain">Completes when the stop is requested again. The process then stops waiting.</param>
+    public async Task StopAsync(StopRequest request, Task requestedAgain)
     {
         if (request == StopRequest.HandOver)
             await HandOverAsync();
 
-        if (await EndAsync(again))
+        if (await TryStopAsync(requestedAgain))
             _logger.LogInformation("stopped");
-        else if (again.IsCompleted)
+        else if (requestedAgain.IsCompleted)
             _logger.LogWarning("asked to stop again: exiting. The log on disk stays intact");
         else
             _logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
     }
 
     /// <summary>Waits for a role script after the node has stopped by itself.</summary>
-    public Task WaitForScriptsAsync(Task again) => Task.WhenAny(EndAsync(again));
+    public Task WaitForScriptsAsync(Task requestedAgain) => Task.WhenAny(TryStopAsync(requestedAgain));
 
     public async ValueTask DisposeAsync()
     {
@@ -75,15 +75,15 @@ internal sealed class NodeProcess : IAsyncDisposable
         await _node.DisposeAsync();
     }
 
-    private async Task<bool> EndAsync(Task again)
+    private async Task<bool> TryStopAsync(Task requestedAgain)
     {
         var stopped = Task.WhenAll(_server.StopAsync(), _node.StopAsync());
-        await Task.WhenAny(stopped, again, Task.Delay(StopTimeout));
+        await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
         if (!_node.ScriptsEnded.IsCompleted)
         {
             _logger.LogInformation("waiting for a role script");
-            await Task.WhenAny(_node.ScriptsEnded, again);
-            await Task.WhenAny(stopped, again, Task.Delay(StopTimeout));
+            await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
+            await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
         }
 
         if (!stopped.IsCompleted)

@@ -11,7 +11,7 @@ internal static partial class ParentDeath
     private const nuint Kill = 9;
 
     // Linux sends the signal when the *thread* that started this process ends, so ChildNode keeps one thread per process.
-    public static void KillsThisProcess()
+    public static void KillOnParentExit()
     {
         if (OperatingSystem.IsLinux())
             _ = ProcessControl(SetParentDeathSignal, Kill, 0, 0, 0);

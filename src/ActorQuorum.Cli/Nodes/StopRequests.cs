@@ -4,7 +4,7 @@ namespace ActorQuorum.Cli.Nodes;
 
 internal enum StopRequest
 {
-    AtOnce,
+    Immediate,
 
     /// <summary>Requested with <c>q</c>: hand over leadership, or say goodbye in the constant election, and then stop.</summary>
     HandOver,
@@ -14,20 +14,20 @@ internal enum StopRequest
 internal sealed class StopRequests : IDisposable
 {
     private readonly TaskCompletionSource<StopRequest> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _again = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _requestedAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _signals;
     private readonly bool _belongsToCluster;
-    private readonly bool _hearsKeys;
+    private readonly bool _readsKeyPresses;
 
     /// <param name="belongsToCluster">
     /// Whether <c>cluster</c> started this process and owns its standard input. If so, end of input means that <c>cluster</c> is
     /// stopping or has crashed. Ctrl-C is ignored, because <c>cluster</c> also receives it and decides what to do.
     /// </param>
-    /// <param name="hearsKeys">Whether <c>q</c> works on a terminal without Enter.</param>
-    public StopRequests(bool belongsToCluster, bool hearsKeys = false)
+    /// <param name="readsKeyPresses">Whether <c>q</c> works on a terminal without Enter.</param>
+    public StopRequests(bool belongsToCluster, bool readsKeyPresses = false)
     {
         _belongsToCluster = belongsToCluster;
-        _hearsKeys = hearsKeys && !Console.IsInputRedirected;
+        _readsKeyPresses = readsKeyPresses && !Console.IsInputRedirected;
         _signals =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt),
@@ -35,13 +35,13 @@ internal sealed class StopRequests : IDisposable
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnSignal),
         ];
         if (belongsToCluster || !Terminal.IsBackgroundJob())
-            new Thread(_hearsKeys ? ListenForKeys : Listen) { IsBackground = true, Name = "stdin" }.Start();
+            new Thread(_readsKeyPresses ? ListenForKeys : Listen) { IsBackground = true, Name = "stdin" }.Start();
     }
 
     public Task<StopRequest> Requested => _requested.Task;
 
     /// <summary>Completes when a signal arrives after the first request, because the user does not want to wait any longer.</summary>
-    public Task RequestedAgain => _again.Task;
+    public Task RequestedAgain => _requestedAgain.Task;
 
     public void Dispose()
     {
@@ -64,8 +64,8 @@ internal sealed class StopRequests : IDisposable
 
     private void Request()
     {
-        if (!_requested.TrySetResult(StopRequest.AtOnce))
-            _again.TrySetResult();
+        if (!_requested.TrySetResult(StopRequest.Immediate))
+            _requestedAgain.TrySetResult();
     }
 
     private void ListenForKeys()
@@ -103,6 +103,6 @@ internal sealed class StopRequests : IDisposable
         }
 
         if (_belongsToCluster)
-            _requested.TrySetResult(StopRequest.AtOnce);
+            _requested.TrySetResult(StopRequest.Immediate);
     }
 }

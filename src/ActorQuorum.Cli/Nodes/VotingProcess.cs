@@ -21,7 +21,7 @@ internal sealed class VotingProcess
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
     {
-        using var stop = new StopRequests(belongsToCluster, hearsKeys: !belongsToCluster);
+        using var stop = new StopRequests(belongsToCluster, readsKeyPresses: !belongsToCluster);
         VotingNode? node = null;
         using var log = NodeLog.Create(logging, () => node?.Status.Name ?? options.Name ?? "--", debug);
         using var loggers = new SerilogLoggerFactory(log);
@@ -60,24 +60,24 @@ internal sealed class VotingProcess
         _logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
         if (await Task.WhenAny(stop.Requested, _node.Completion) != stop.Requested)
         {
-            await EndAsync(_node.StopAsync(), stop.Requested);
+            await WaitForStopAsync(_node.StopAsync(), stop.Requested);
             return await PrintStopReasonAsync();
         }
 
         var isGoodbye = await stop.Requested == StopRequest.HandOver;
-        await EndAsync(isGoodbye ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
+        await WaitForStopAsync(isGoodbye ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
         if (!isGoodbye) _logger.LogInformation("{Node} has stopped without a goodbye. The other nodes will consider it lost", name);
         return ExitCode.Ok;
     }
 
     /// <summary>Waits for the node to stop. If a role script is still running, also waits until it exits or times out.</summary>
-    private async Task EndAsync(Task ended, Task again)
+    private async Task WaitForStopAsync(Task stopTask, Task requestedAgain)
     {
-        if (await Task.WhenAny(ended, again, Task.Delay(StopTimeout)) == ended || again.IsCompleted || _node.ScriptsEnded.IsCompleted)
+        if (await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout)) == stopTask || requestedAgain.IsCompleted || _node.ScriptsEnded.IsCompleted)
             return;
         _logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
-        await Task.WhenAny(_node.ScriptsEnded, again);
-        await Task.WhenAny(ended, again, Task.Delay(StopTimeout));
+        await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
+        await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout));
     }
 
     private async Task<int> PrintStopReasonAsync()

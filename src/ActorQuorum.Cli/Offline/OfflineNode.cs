@@ -30,10 +30,10 @@ internal sealed class OfflineNode
         command.Add(_yes);
     }
 
-    public NodeOptions Options(ParseResult parsed) => NodeOptionsReader.Load(parsed.GetRequiredValue(_config), parsed.GetValue(_name));
+    public NodeOptions LoadOptions(ParseResult parsed) => NodeOptionsReader.Load(parsed.GetRequiredValue(_config), parsed.GetValue(_name));
 
     /// <summary>Runs an operation on the data directory, and reports I/O errors as command failures.</summary>
-    public static int Work(Func<int> work)
+    public static int Run(Func<int> work)
     {
         try
         {
@@ -46,7 +46,7 @@ internal sealed class OfflineNode
     }
 
     /// <summary>Tries an operation on the data directory, and falls back to <paramref name="whenRunning"/> if it is in use.</summary>
-    public static async Task<int> WorkAsync(Func<int> whenStopped, Func<DataDirectoryException, Task<int>> whenRunning)
+    public static async Task<int> RunAsync(Func<int> whenStopped, Func<DataDirectoryException, Task<int>> whenRunning)
     {
         try
         {
@@ -66,10 +66,10 @@ internal sealed class OfflineNode
     }
 
     /// <exception cref="CommandFailedException">The user did not confirm, or there is no terminal to ask.</exception>
-    public void Ask(ParseResult parsed, string what)
+    public void Confirm(ParseResult parsed, string warning)
     {
         if (parsed.GetValue(_yes)) return;
-        Console.WriteLine(what);
+        Console.WriteLine(warning);
         if (Console.IsInputRedirected)
             throw new CommandFailedException(ExitCode.Usage, "cannot ask for confirmation: use --yes. Nothing was changed.");
         Console.Write("Continue? [y/N] ");

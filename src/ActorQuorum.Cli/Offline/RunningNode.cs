@@ -14,7 +14,7 @@ internal sealed class RunningNode : IDisposable
 {
     /// <summary>Handing over the leadership takes up to a second. Writing the log and the snapshot can take much longer.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan LookTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DumpTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Endpoint _endpoint;
     private readonly IdentityFile _identity;
@@ -26,22 +26,22 @@ internal sealed class RunningNode : IDisposable
         _identity = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
         var address = options.Server.AdminAddress ?? options.Members.Single(member => member.Name == options.Name).Client;
         _endpoint = new(
-            address, Login.OfEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
+            address, Login.FromEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
         _inUse = inUse;
     }
 
     private SoloRequest Request => new() { ClusterId = _identity.ClusterId, MemberId = _identity.Member.Value };
 
     /// <exception cref="CommandFailedException">The node does not answer, or another node answers.</exception>
-    public async Task<DumpResponse> LookAsync()
+    public async Task<DumpResponse> GetDumpAsync()
     {
-        var seen = await CallAsync(() => _endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), LookTimeout));
-        return seen.Header.MemberId == _identity.Member.Value && seen.Header.ClusterId == _identity.ClusterId
-            ? seen
+        var dump = await CallAsync(() => _endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), DumpTimeout));
+        return dump.Header.MemberId == _identity.Member.Value && dump.Header.ClusterId == _identity.ClusterId
+            ? dump
             : throw new CommandFailedException(ExitCode.Failed, string.Create(
                 CultureInfo.InvariantCulture,
                 $"{_inUse.Message} Another node answers at its address {_endpoint.Address}: "
-                + $"{seen.Name} of cluster {seen.Header.ClusterId:x16}. Nothing was changed."));
+                + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed."));
     }
 
     /// <exception cref="CommandFailedException">The node refuses, or its answer is lost.</exception>

@@ -5,12 +5,12 @@ using ActorQuorum.Snapshots;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>A summary of a verified snapshot file. The hash is SHA-256 in hexadecimal.</summary>
-internal sealed record SnapshotContent(SnapshotHead Head, long Revision, long Keys, long SizeBytes, string Hash)
+internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long Keys, long SizeBytes, string Hash)
 {
     /// <exception cref="SnapshotDamagedException">The snapshot is damaged.</exception>
-    public static SnapshotContent Of(string path)
+    public static SnapshotContent ReadAndVerify(string path)
     {
-        var file = LocalFile.OpenToRead(path);
+        var file = LocalFile.OpenRead(path);
         var sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: true);
         var state = KeyValueRestore.ReadHead(reader);
@@ -18,6 +18,6 @@ internal sealed record SnapshotContent(SnapshotHead Head, long Revision, long Ke
         reader.Finish();
         var hash = new byte[SnapshotFormat.HashBytes];
         file.Read(sizeBytes - hash.Length, hash);
-        return new(reader.Head, state.Revision, state.Live, sizeBytes, Convert.ToHexStringLower(hash));
+        return new(reader.Header, state.Revision, state.Live, sizeBytes, Convert.ToHexStringLower(hash));
     }
 }

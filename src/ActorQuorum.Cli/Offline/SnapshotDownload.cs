@@ -49,7 +49,7 @@ internal static class SnapshotDownload
             }
 
             // Check the file before it gets its final name.
-            _ = SnapshotContent.Of(part);
+            _ = SnapshotContent.ReadAndVerify(part);
             File.Move(part, path);
         }
         finally

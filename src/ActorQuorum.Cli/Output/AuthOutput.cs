@@ -12,7 +12,7 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.Object(() => json.Strings(column + "s", names)));
+            JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings(column + "s", names)));
         }
         else if (format == OutputFormat.Table)
         {
@@ -30,10 +30,10 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.Object(() =>
+            JsonOutput.Print(json => json.WriteObject(() =>
             {
                 json.WriteString("user", name);
-                json.Strings("roles", roles);
+                json.WriteStrings("roles", roles);
             }));
         }
         else if (format == OutputFormat.Table)
@@ -58,7 +58,7 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.Object(() =>
+            JsonOutput.Print(json => json.WriteObject(() =>
             {
                 json.WriteBoolean("enabled", isEnabled);
                 json.WriteNumber("revision", revision);
@@ -72,7 +72,7 @@ internal static class AuthOutput
     }
 
     /// <summary>Formats a key or range like etcdctl.</summary>
-    public static string RangeOf(ByteString key, ByteString end) =>
+    public static string FormatRange(ByteString key, ByteString end) =>
         end.IsEmpty ? Text(key)
         : end is [0] ? $"[{Text(key)}, <open ended>"
         : $"[{Text(key)}, {Text(end)})";
@@ -82,7 +82,7 @@ internal static class AuthOutput
     private static string Line(Permission permission)
     {
         var isPrefix = !permission.RangeEnd.IsEmpty && KeyRange.EndOfPrefix(permission.Key).Equals(permission.RangeEnd);
-        return RangeOf(permission.Key, permission.RangeEnd) + (isPrefix ? $" (prefix {Text(permission.Key)})" : "");
+        return FormatRange(permission.Key, permission.RangeEnd) + (isPrefix ? $" (prefix {Text(permission.Key)})" : "");
     }
 
     private static bool CanRead(Permission permission) => permission.PermType != Permission.Types.Type.Write;
@@ -112,11 +112,11 @@ internal static class AuthOutput
     }
 
     private static void PrintRoleJson(
-        string name, IReadOnlyCollection<Permission> permissions) => JsonOutput.Print(json => json.Object(() =>
+        string name, IReadOnlyCollection<Permission> permissions) => JsonOutput.Print(json => json.WriteObject(() =>
     {
         json.WriteString("role", name);
         json.WritePropertyName("permissions");
-        json.Objects(permissions, permission =>
+        json.WriteObjects(permissions, permission =>
         {
             json.WriteBase64String("key", permission.Key.Span);
             if (!permission.RangeEnd.IsEmpty) json.WriteBase64String("range_end", permission.RangeEnd.Span);

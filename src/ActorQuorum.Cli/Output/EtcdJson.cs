@@ -11,126 +11,126 @@ namespace ActorQuorum.Cli.Output;
 /// </summary>
 internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 {
-    public void Write(PutResponse answer) => json.Object(() => Members(answer));
+    public void Write(PutResponse answer) => json.WriteObject(() => WriteFields(answer));
 
-    public void Write(RangeResponse answer) => json.Object(() => Members(answer));
+    public void Write(RangeResponse answer) => json.WriteObject(() => WriteFields(answer));
 
-    public void Write(DeleteRangeResponse answer) => json.Object(() => Members(answer));
+    public void Write(DeleteRangeResponse answer) => json.WriteObject(() => WriteFields(answer));
 
-    public void Write(CompactionResponse answer) => json.Object(() => Header(answer.Header));
+    public void Write(CompactionResponse answer) => json.WriteObject(() => WriteHeader(answer.Header));
 
     /// <summary>For watches, etcdctl serializes its Go client's struct, whose field names differ from those in the API.</summary>
-    public void Write(WatchResponse answer) => json.Object(() =>
+    public void Write(WatchResponse answer) => json.WriteObject(() =>
     {
-        Header(answer.Header, "Header");
+        WriteHeader(answer.Header, "Header");
         json.WritePropertyName("Events");
-        json.Objects(answer.Events, change =>
+        json.WriteObjects(answer.Events, change =>
         {
-            Number("type", (long)change.Type);
-            Named("kv", () => Members(change.Kv));
-            if (change.PrevKv is { } previous) Named("prev_kv", () => Members(previous));
+            WriteNumber("type", (long)change.Type);
+            WriteObject("kv", () => WriteFields(change.Kv));
+            if (change.PrevKv is { } previous) WriteObject("prev_kv", () => WriteFields(previous));
         });
         json.WriteNumber("CompactRevision", answer.CompactRevision);
         json.WriteBoolean("Canceled", answer.Canceled);
         json.WriteBoolean("Created", answer.Created);
     });
 
-    public void Write(TxnResponse answer) => json.Object(() => Members(answer));
+    public void Write(TxnResponse answer) => json.WriteObject(() => WriteFields(answer));
 
-    private void Members(PutResponse answer)
+    private void WriteFields(PutResponse answer)
     {
-        Header(answer.Header);
+        WriteHeader(answer.Header);
         if (answer.PrevKv is { } previous)
         {
             json.WritePropertyName("prev_kv");
-            json.Object(() => Members(previous));
+            json.WriteObject(() => WriteFields(previous));
         }
     }
 
-    private void Members(RangeResponse answer)
+    private void WriteFields(RangeResponse answer)
     {
-        Header(answer.Header);
-        Pairs("kvs", answer.Kvs);
+        WriteHeader(answer.Header);
+        WritePairs("kvs", answer.Kvs);
         if (answer.More) json.WriteBoolean("more", true);
-        Number("count", answer.Count);
+        WriteNumber("count", answer.Count);
     }
 
-    private void Members(DeleteRangeResponse answer)
+    private void WriteFields(DeleteRangeResponse answer)
     {
-        Header(answer.Header);
-        Number("deleted", answer.Deleted);
-        Pairs("prev_kvs", answer.PrevKvs);
+        WriteHeader(answer.Header);
+        WriteNumber("deleted", answer.Deleted);
+        WritePairs("prev_kvs", answer.PrevKvs);
     }
 
-    private void Members(TxnResponse answer)
+    private void WriteFields(TxnResponse answer)
     {
-        Header(answer.Header);
+        WriteHeader(answer.Header);
         if (answer.Succeeded) json.WriteBoolean("succeeded", true);
         if (answer.Responses.Count == 0) return;
         json.WritePropertyName("responses");
-        json.Objects(answer.Responses, response =>
+        json.WriteObjects(answer.Responses, response =>
         {
             json.WritePropertyName("Response");
-            json.Object(() => Response(response));
+            json.WriteObject(() => WriteResponse(response));
         });
     }
 
-    private void Response(ResponseOp response)
+    private void WriteResponse(ResponseOp response)
     {
         switch (response.ResponseCase)
         {
-            case ResponseOp.ResponseOneofCase.ResponseRange: Named("response_range", () => Members(response.ResponseRange)); break;
-            case ResponseOp.ResponseOneofCase.ResponsePut: Named("response_put", () => Members(response.ResponsePut)); break;
+            case ResponseOp.ResponseOneofCase.ResponseRange: WriteObject("response_range", () => WriteFields(response.ResponseRange)); break;
+            case ResponseOp.ResponseOneofCase.ResponsePut: WriteObject("response_put", () => WriteFields(response.ResponsePut)); break;
             case ResponseOp.ResponseOneofCase.ResponseDeleteRange:
-                Named("response_delete_range", () => Members(response.ResponseDeleteRange));
+                WriteObject("response_delete_range", () => WriteFields(response.ResponseDeleteRange));
                 break;
-            case ResponseOp.ResponseOneofCase.ResponseTxn: Named("response_txn", () => Members(response.ResponseTxn)); break;
+            case ResponseOp.ResponseOneofCase.ResponseTxn: WriteObject("response_txn", () => WriteFields(response.ResponseTxn)); break;
             default: break;
         }
     }
 
-    private void Named(string name, Action members)
+    private void WriteObject(string name, Action members)
     {
         json.WritePropertyName(name);
-        json.Object(members);
+        json.WriteObject(members);
     }
 
-    private void Header(ResponseHeader? header, string name = "header")
+    private void WriteHeader(ResponseHeader? header, string name = "header")
     {
         if (header is null) return;
         json.WritePropertyName(name);
-        json.Object(() =>
+        json.WriteObject(() =>
         {
             if (header.ClusterId != 0) json.WriteNumber("cluster_id", header.ClusterId);
             if (header.MemberId != 0) json.WriteNumber("member_id", header.MemberId);
-            Number("revision", header.Revision);
+            WriteNumber("revision", header.Revision);
             if (header.RaftTerm != 0) json.WriteNumber("raft_term", header.RaftTerm);
         });
     }
 
-    private void Pairs(string name, RepeatedField<KeyValue> pairs)
+    private void WritePairs(string name, RepeatedField<KeyValue> pairs)
     {
         if (pairs.Count == 0) return;
         json.WritePropertyName(name);
-        json.Objects(pairs, Members);
+        json.WriteObjects(pairs, WriteFields);
     }
 
-    private void Members(KeyValue pair)
+    private void WriteFields(KeyValue pair)
     {
-        Bytes("key", keys.Shown(pair.Key));
-        Number("create_revision", pair.CreateRevision);
-        Number("mod_revision", pair.ModRevision);
-        Number("version", pair.Version);
-        Bytes("value", pair.Value);
-        Number("lease", pair.Lease);
+        WriteBytes("key", keys.ToDisplayKey(pair.Key));
+        WriteNumber("create_revision", pair.CreateRevision);
+        WriteNumber("mod_revision", pair.ModRevision);
+        WriteNumber("version", pair.Version);
+        WriteBytes("value", pair.Value);
+        WriteNumber("lease", pair.Lease);
     }
 
-    private void Number(string name, long value)
+    private void WriteNumber(string name, long value)
     {
         if (value != 0) json.WriteNumber(name, value);
     }
 
-    private void Bytes(string name, ByteString value)
+    private void WriteBytes(string name, ByteString value)
     {
         if (value.Length > 0) json.WriteBase64String(name, value.Span);
     }

@@ -17,21 +17,21 @@ internal static class JsonOutput
         return ExitCode.Ok;
     }
 
-    public static void Objects<T>(this Utf8JsonWriter json, IEnumerable<T> items, Action<T> write)
+    public static void WriteObjects<T>(this Utf8JsonWriter json, IEnumerable<T> items, Action<T> write)
     {
         json.WriteStartArray();
-        foreach (var item in items) json.Object(() => write(item));
+        foreach (var item in items) json.WriteObject(() => write(item));
         json.WriteEndArray();
     }
 
-    public static void Strings(this Utf8JsonWriter json, string name, IEnumerable<string> values)
+    public static void WriteStrings(this Utf8JsonWriter json, string name, IEnumerable<string> values)
     {
         json.WriteStartArray(name);
         foreach (var value in values) json.WriteStringValue(value);
         json.WriteEndArray();
     }
 
-    public static void Object(this Utf8JsonWriter json, Action write)
+    public static void WriteObject(this Utf8JsonWriter json, Action write)
     {
         json.WriteStartObject();
         write();

@@ -16,17 +16,17 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
     public static int Print(IReadOnlyCollection<long> ids, OutputFormat format)
     {
         if (format == OutputFormat.Json)
-            return JsonOutput.Print(json => json.Objects(ids, id => json.WriteString("id", LeaseSyntax.Show(id))));
+            return JsonOutput.Print(json => json.WriteObjects(ids, id => json.WriteString("id", LeaseSyntax.FormatId(id))));
         if (format == OutputFormat.Simple) Console.WriteLine($"found {ids.Count} leases");
         if (format == OutputFormat.Table)
         {
             var table = Tables.Create("id");
-            foreach (var id in ids) table.AddRow(LeaseSyntax.Show(id));
+            foreach (var id in ids) table.AddRow(LeaseSyntax.FormatId(id));
             Tables.Print(table);
         }
         else
         {
-            foreach (var id in ids) Console.WriteLine(LeaseSyntax.Show(id));
+            foreach (var id in ids) Console.WriteLine(LeaseSyntax.FormatId(id));
         }
 
         return ExitCode.Ok;
@@ -40,9 +40,9 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
         return ExitCode.Ok;
     }
 
-    private int PrintJson() => JsonOutput.Print(json => json.Object(() =>
+    private int PrintJson() => JsonOutput.Print(json => json.WriteObject(() =>
     {
-        json.WriteString("id", LeaseSyntax.Show(Id));
+        json.WriteString("id", LeaseSyntax.FormatId(Id));
         if (TtlSeconds is { } ttl) json.WriteNumber("ttl", ttl);
         if (RemainingSeconds is { } remaining) json.WriteNumber("remaining", remaining);
         if (Keys is null) return;
@@ -55,7 +55,7 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
     {
         var table = Tables.Create("id", "ttl", "remaining", "keys");
         table.AddRow(
-            LeaseSyntax.Show(Id), Seconds(TtlSeconds), Seconds(RemainingSeconds),
+            LeaseSyntax.FormatId(Id), Seconds(TtlSeconds), Seconds(RemainingSeconds),
             Markup.Escape(Keys is null ? "" : string.Join(' ', Keys.Select(key => PairTable.Text(key)))));
         Tables.Print(table);
     }

@@ -35,12 +35,12 @@ internal static class MemberOutput
         Tables.Print(table);
     }
 
-    private static void PrintJson(Member[] members) => JsonOutput.Print(json => json.Objects(members, member =>
+    private static void PrintJson(Member[] members) => JsonOutput.Print(json => json.WriteObjects(members, member =>
     {
         json.WriteString("id", Show.Id(member.ID));
         json.WriteString("name", member.Name);
-        json.Strings("peers", member.PeerURLs);
-        json.Strings("clients", member.ClientURLs);
+        json.WriteStrings("peers", member.PeerURLs);
+        json.WriteStrings("clients", member.ClientURLs);
         json.WriteBoolean("voter", !member.IsLearner);
     }));
 

@@ -23,7 +23,7 @@ internal static class PairTable
         {
             string[] cells =
             [
-                Cell(keys.Shown(pair.Key)), Cell(pair.Value), Number(pair.Version), Number(pair.CreateRevision), Number(pair.ModRevision),
+                Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value), Number(pair.Version), Number(pair.CreateRevision), Number(pair.ModRevision),
                 .. hasLeases ? [pair.Lease.ToString("x", CultureInfo.InvariantCulture)] : Array.Empty<string>(),
             ];
             table.AddRow(cells);
@@ -40,10 +40,10 @@ internal static class PairTable
     }
 
     /// <summary>Converts bytes to text. Control characters and invalid UTF-8 become hexadecimal.</summary>
-    public static string Text(ByteString bytes, int longest = MaxCellLength)
+    public static string Text(ByteString bytes, int maxLength = MaxCellLength)
     {
         var text = new StringBuilder();
-        for (var rest = bytes.Span; rest.Length > 0 && text.Length <= longest;)
+        for (var rest = bytes.Span; rest.Length > 0 && text.Length <= maxLength;)
         {
             var isRune = Rune.DecodeFromUtf8(rest, out var rune, out var length) == System.Buffers.OperationStatus.Done;
             if (isRune && !Rune.IsControl(rune)) text.Append(rune);
@@ -51,9 +51,9 @@ internal static class PairTable
             rest = rest[length..];
         }
 
-        return text.Length <= longest
+        return text.Length <= maxLength
             ? text.ToString()
-            : FormattableString.Invariant($"{text.ToString(0, longest)}… ({bytes.Length} bytes)");
+            : FormattableString.Invariant($"{text.ToString(0, maxLength)}… ({bytes.Length} bytes)");
     }
 
     private static string Cell(ByteString bytes) => Markup.Escape(Text(bytes));

@@ -61,7 +61,7 @@ internal sealed class PlainLines(Keyspace keys) : IDisposable
 
     private void Pair(KeyValue pair)
     {
-        Line(keys.Shown(pair.Key).Span);
+        Line(keys.ToDisplayKey(pair.Key).Span);
         Line(pair.Value.Span);
     }
 

@@ -18,7 +18,7 @@ internal static class Tables
 
     public static void Print(Table table)
     {
-        var isColoured = Palette.IsWanted;
+        var isColoured = Palette.IsEnabled;
         var console = AnsiConsole.Create(new AnsiConsoleSettings
         {
             Ansi = isColoured ? AnsiSupport.Yes : AnsiSupport.No,

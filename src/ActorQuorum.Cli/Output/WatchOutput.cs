@@ -24,10 +24,10 @@ internal sealed class WatchOutput(OutputFormat format, Keyspace keys)
 
     private string Row(Event change)
     {
-        var text = $"{change.Kv.ModRevision,8}  {NameOf(change),-6}  {PairTable.Text(keys.Shown(change.Kv.Key))}";
+        var text = $"{change.Kv.ModRevision,8}  {GetTypeName(change),-6}  {PairTable.Text(keys.ToDisplayKey(change.Kv.Key))}";
         if (change.Type == Event.Types.EventType.Put) text += $" = {PairTable.Text(change.Kv.Value)}";
         return change.PrevKv is null ? text : $"{text}  (was {PairTable.Text(change.PrevKv.Value)})";
     }
 
-    private static string NameOf(Event change) => change.Type == Event.Types.EventType.Put ? "put" : "delete";
+    private static string GetTypeName(Event change) => change.Type == Event.Types.EventType.Put ? "put" : "delete";
 }

@@ -4,6 +4,6 @@ namespace ActorQuorum.Cli.Simulations;
 
 internal sealed record FailedSeed(ulong Seed, string Reason)
 {
-    public static FailedSeed Of(ulong seed, Exception cause) =>
+    public static FailedSeed FromException(ulong seed, Exception cause) =>
         new(seed, cause is GuaranteeViolationException ? cause.Message : cause.ToString());
 }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Cli.Simulations;
 internal static class FaultNames
 {
     private static readonly ImmutableSortedDictionary<string, FaultKind> ByName =
-        Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(NameOf, fault => fault, StringComparer.Ordinal);
+        Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(GetName, fault => fault, StringComparer.Ordinal);
 
     /// <summary>Membership changes. They are not faults, but use the same option.</summary>
     private const string Members = "members";
@@ -28,8 +28,8 @@ internal static class FaultNames
         if (text == "all") return (Nemesis.All, seed => seed % 2 == 0);
         if (text == "none") return ([], _ => false);
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var isNamed = names.Contains(Members);
-        return ([.. names.Where(name => name != Members).Select(One)], _ => isNamed);
+        var changesMembers = names.Contains(Members);
+        return ([.. names.Where(name => name != Members).Select(ParseFault)], _ => changesMembers);
     }
 
     /// <summary>Parses the names of faults for the constant election.</summary>
@@ -38,27 +38,27 @@ internal static class FaultNames
     {
         "all" => [.. Enum.GetValues<VotingFaultKind>()],
         "none" => [],
-        _ => [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(OneOfVoting)],
+        _ => [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseVotingFault)],
     };
 
-    private static VotingFaultKind OneOfVoting(string name)
+    private static VotingFaultKind ParseVotingFault(string name)
     {
         var kinds = Enum.GetValues<VotingFaultKind>();
         foreach (var kind in kinds)
-            if (Spelled(kind.ToString()) == name) return kind;
+            if (ToKebabCase(kind.ToString()) == name) return kind;
         throw new CommandFailedException(
             ExitCode.Usage,
             $"the constant election has no fault '{name}'; "
-            + $"use {string.Join(", ", kinds.Select(kind => Spelled(kind.ToString())))}, or all, or none.");
+            + $"use {string.Join(", ", kinds.Select(kind => ToKebabCase(kind.ToString())))}, or all, or none.");
     }
 
-    private static FaultKind One(string name) =>
+    private static FaultKind ParseFault(string name) =>
         ByName.TryGetValue(name, out var fault)
             ? fault
             : throw new CommandFailedException(ExitCode.Usage, $"there is no fault '{name}'; use {All}, or all, or none.");
 
-    private static string NameOf(FaultKind fault) => Spelled(fault.ToString());
+    private static string GetName(FaultKind fault) => ToKebabCase(fault.ToString());
 
-    private static string Spelled(string name) =>
+    private static string ToKebabCase(string name) =>
         string.Concat(name.Select((c, i) => char.IsUpper(c) && i > 0 ? $"-{char.ToLowerInvariant(c)}" : $"{char.ToLowerInvariant(c)}"));
 }

@@ -15,11 +15,11 @@ namespace ActorQuorum.Cli.Simulations;
 internal sealed class ReplayServer : IAsyncDisposable
 {
     /// <summary>A fixed port, so that a shared replay link also works on another computer.</summary>
-    public const int UsualPort = 7100;
+    public const int DefaultPort = 7100;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
     private readonly WebApplication _application;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _runLock = new(1);
 
     private ReplayServer(int port)
     {
@@ -29,7 +29,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         _application = builder.Build();
 
         // Check the Host header, so that another site cannot start runs through DNS rebinding.
-        _application.MapGet("/simulator/run", AnswerAsync).RequireHost("127.0.0.1", "localhost");
+        _application.MapGet("/simulator/run", HandleRunAsync).RequireHost("127.0.0.1", "localhost");
         _application.MapGet("/{**file=simulator.html}", SendFileAsync);
     }
 
@@ -40,9 +40,9 @@ internal sealed class ReplayServer : IAsyncDisposable
     {
         try
         {
-            return await StartAsync(UsualPort, cancellationToken);
+            return await StartAsync(DefaultPort, cancellationToken);
         }
-        catch (IOException busy) when (busy.InnerException is AddressInUseException)
+        catch (IOException error) when (error.InnerException is AddressInUseException)
         {
             return await StartAsync(0, cancellationToken);
         }
@@ -51,7 +51,7 @@ internal sealed class ReplayServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _application.DisposeAsync();
-        _turn.Dispose();
+        _runLock.Dispose();
     }
 
     private static async Task<ReplayServer> StartAsync(int port, CancellationToken cancellationToken)
@@ -73,7 +73,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         ? page.SendAsync(context)
         : RefuseAsync(context, StatusCodes.Status404NotFound, "There is no such page.");
 
-    private async Task AnswerAsync(HttpContext context)
+    private async Task HandleRunAsync(HttpContext context)
     {
         // Reject cross-site requests, so that other sites cannot consume CPU time.
         if (context.Request.Headers["Sec-Fetch-Site"] is { Count: > 0 } site && site != "same-origin" && site != "none")
@@ -91,9 +91,9 @@ internal sealed class ReplayServer : IAsyncDisposable
             context.Response.ContentLength = recording.Length;
             await context.Response.Body.WriteAsync(recording, context.RequestAborted);
         }
-        catch (CommandFailedException wrong)
+        catch (CommandFailedException error)
         {
-            await RefuseAsync(context, StatusCodes.Status400BadRequest, wrong.Message);
+            await RefuseAsync(context, StatusCodes.Status400BadRequest, error.Message);
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
@@ -112,7 +112,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         RunSettings settings, ulong seed, RecordingWindow window, CancellationTokenSource timeout)
     {
         // The timeout starts only after earlier runs have finished.
-        await _turn.WaitAsync(timeout.Token);
+        await _runLock.WaitAsync(timeout.Token);
         timeout.CancelAfter(s_timeout);
         try
         {
@@ -120,14 +120,14 @@ internal sealed class ReplayServer : IAsyncDisposable
                 () =>
                 {
                     var json = new MemoryStream();
-                    RunRecording.Of(new(settings.OptionsOf(seed)), window, timeout.Token).WriteTo(json);
+                    RunRecording.Record(new(settings.CreateOptions(seed)), window, timeout.Token).WriteTo(json);
                     return json.GetBuffer().AsMemory(0, (int)json.Length);
                 },
                 timeout.Token);
         }
         finally
         {
-            _turn.Release();
+            _runLock.Release();
         }
     }
 
@@ -142,25 +142,25 @@ internal sealed class ReplayServer : IAsyncDisposable
     {
         if (!ulong.TryParse(query["seed"], NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
             throw new CommandFailedException(ExitCode.Usage, $"'{query["seed"]}' is not a seed. A seed is a whole number.");
-        var usual = RunSettings.Default;
-        var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", usual.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
-        var duration = TimeSpan.FromSeconds(Number(query, "duration", usual.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
+        var defaults = RunSettings.Default;
+        var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", defaults.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
+        var duration = TimeSpan.FromSeconds(Number(query, "duration", defaults.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
         var length = TimeSpan.FromSeconds(
             Number(query, "length", RecordingWindow.DefaultLength.TotalSeconds, RecordingWindow.MaxLength.TotalSeconds));
         TimeSpan? from = query.ContainsKey("from")
             ? TimeSpan.FromSeconds(Number(query, "from", 0, TimeSpan.FromDays(2).TotalSeconds))
             : null;
         var faults = query["faults"].ToString();
-        return (seed, new(nodes, duration, faults.Length > 0 ? faults : usual.Faults), new(from, length));
+        return (seed, new(nodes, duration, faults.Length > 0 ? faults : defaults.Faults), new(from, length));
     }
 
-    private static double Number(IQueryCollection query, string name, double usual, double most)
+    private static double Number(IQueryCollection query, string name, double defaultValue, double max)
     {
-        if (!query.ContainsKey(name)) return usual;
+        if (!query.ContainsKey(name)) return defaultValue;
         return double.TryParse(query[name], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
-            && value >= 0 && value <= most
+            && value >= 0 && value <= max
             ? value
             : throw new CommandFailedException(
-                ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{name}={query[name]} is not a number from 0 to {most}."));
+                ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{name}={query[name]} is not a number from 0 to {max}."));
     }
 }

@@ -14,10 +14,10 @@ internal static class ReplaySession
         await using var server = await ReplayServer.StartAsync(stop.Requested);
         var address = server.Address + page;
         Console.WriteLine($"The replay is at {address}");
-        if (new Uri(address).Port != ReplayServer.UsualPort)
+        if (new Uri(address).Port != ReplayServer.DefaultPort)
         {
             Console.WriteLine(
-                $"Port {ReplayServer.UsualPort} is in use. To share a link, replace the port in it with {ReplayServer.UsualPort}.");
+                $"Port {ReplayServer.DefaultPort} is in use. To share a link, replace the port in it with {ReplayServer.DefaultPort}.");
         }
 
         Console.WriteLine("Press Ctrl-C to stop.");
@@ -34,7 +34,7 @@ internal static class ReplaySession
         if (!hasScreen) return;
         try
         {
-            using var opened = Process.Start(new ProcessStartInfo(address) { UseShellExecute = true });
+            using var browser = Process.Start(new ProcessStartInfo(address) { UseShellExecute = true });
         }
         catch (Win32Exception)
         {

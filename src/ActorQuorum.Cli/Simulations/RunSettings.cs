@@ -14,7 +14,7 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 
     public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
 
-    public SimulationOptions OptionsOf(ulong seed) => new()
+    public SimulationOptions CreateOptions(ulong seed) => new()
     {
         Seed = seed,
         Nodes = Nodes,
@@ -27,13 +27,13 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         Leases = true,
     };
 
-    public string CommandOf(ulong seed) =>
+    public string GetReplayCommand(ulong seed) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}");
 
     /// <summary>Returns the URL fragment that replays a run. Settings with default values are omitted.</summary>
-    public string AddressOf(ulong seed)
+    public string GetReplayFragment(ulong seed)
     {
         var address = string.Create(CultureInfo.InvariantCulture, $"#/replay?seed={seed}");
         if (Nodes != Default.Nodes) address += string.Create(CultureInfo.InvariantCulture, $"&nodes={Nodes}");

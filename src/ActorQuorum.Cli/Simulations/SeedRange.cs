@@ -20,14 +20,14 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     }
 
     /// <summary>Runs all seeds, one per core at a time.</summary>
-    public Task RunAsync(Action<ulong> run, Func<bool> isOver, CancellationToken cancellationToken)
+    public Task RunAsync(Action<ulong> run, Func<bool> shouldStop, CancellationToken cancellationToken)
     {
         var (next, last, count) = (First - 1, Last, Count);
         var options = new ParallelOptions { CancellationToken = cancellationToken };
         return Task.Run(
             () => Parallel.For(0, Math.Min(Environment.ProcessorCount, count), options, _ =>
             {
-                while (!isOver() && !cancellationToken.IsCancellationRequested
+                while (!shouldStop() && !cancellationToken.IsCancellationRequested
                     && Interlocked.Increment(ref next) is var seed && seed <= last)
                 {
                     run(seed);

@@ -9,24 +9,24 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
 {
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
-    private TimeSpan _virtual;
-    private long _done;
+    private TimeSpan _virtualTime;
+    private long _completedSeeds;
 
-    public CoverageCounts Reached { get; } = new();
+    public CoverageCounts Coverage { get; } = new();
 
     /// <summary>The lowest failed seed so far, or null.</summary>
     public FailedSeed? Failed { get; private set; }
 
-    public long Done => Interlocked.Read(ref _done);
+    public long CompletedSeeds => Interlocked.Read(ref _completedSeeds);
 
-    public SimulationReport? Last { get; private set; }
+    public SimulationReport? LastReport { get; private set; }
 
     /// <summary>The number of simulated seconds per real second.</summary>
     public double Rate
     {
         get
         {
-            lock (_gate) return _virtual.TotalSeconds / Math.Max(_clock.Elapsed.TotalSeconds, 0.001);
+            lock (_gate) return _virtualTime.TotalSeconds / Math.Max(_clock.Elapsed.TotalSeconds, 0.001);
         }
     }
 
@@ -37,23 +37,23 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
     {
         try
         {
-            var report = new SimulationRun(settings.OptionsOf(seed) with { Trace = trace }).Execute();
+            var report = new SimulationRun(settings.CreateOptions(seed) with { Trace = trace }).Execute();
             lock (_gate)
             {
-                Reached.Add(report.Reached);
-                _virtual += report.Virtual;
-                Last = report;
+                Coverage.Add(report.Coverage);
+                _virtualTime += report.VirtualTime;
+                LastReport = report;
             }
         }
 #pragma warning disable CA1031 // Every exception is a failure of this seed.
-        catch (Exception broken)
+        catch (Exception error)
 #pragma warning restore CA1031
         {
             lock (_gate)
                 if (Failed is null || seed < Failed.Seed)
-                    Failed = FailedSeed.Of(seed, broken);
+                    Failed = FailedSeed.FromException(seed, error);
         }
 
-        Interlocked.Increment(ref _done);
+        Interlocked.Increment(ref _completedSeeds);
     }
 }

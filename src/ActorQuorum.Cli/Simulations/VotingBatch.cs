@@ -7,10 +7,10 @@ namespace ActorQuorum.Cli.Simulations;
 internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange seeds)
 {
     private readonly Lock _gate = new();
-    private readonly VotingCoverage _reached = new();
-    private TimeSpan _virtual;
+    private readonly VotingCoverage _coverage = new();
+    private TimeSpan _virtualTime;
     private TimeSpan _maxSettleTime;
-    private long _done;
+    private long _completedSeeds;
     private FailedSeed? _failed;
     private VotingSimulationReport? _last;
 
@@ -21,7 +21,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
         await seeds.RunAsync(RunOne, () => _failed is not null, cancellationToken);
         Summarize((DateTime.UtcNow - before).TotalSeconds);
         if (_failed is not { } failed) return ExitCode.Ok;
-        Explain(failed);
+        PrintFailure(failed);
         return ExitCode.Failed;
     }
 
@@ -32,44 +32,44 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
             var report = new VotingSimulationRun(template with { Seed = seed }).Execute();
             lock (_gate)
             {
-                _reached.Add(report.Reached);
-                _virtual += report.Virtual;
+                _coverage.Add(report.Coverage);
+                _virtualTime += report.VirtualTime;
                 if (report.SettleTime > _maxSettleTime) _maxSettleTime = report.SettleTime;
                 _last = report;
             }
         }
 #pragma warning disable CA1031 // Every exception is a failure of this seed.
-        catch (Exception broken)
+        catch (Exception error)
 #pragma warning restore CA1031
         {
             lock (_gate)
                 if (_failed is null || seed < _failed.Seed)
-                    _failed = FailedSeed.Of(seed, broken);
+                    _failed = FailedSeed.FromException(seed, error);
         }
 
-        Interlocked.Increment(ref _done);
+        Interlocked.Increment(ref _completedSeeds);
     }
 
     private void Summarize(double seconds)
     {
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{_done} of {seeds.Count} seeds ({seeds.First}..{seeds.Last}), "
-            + $"{_virtual.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second"));
+            $"{_completedSeeds} of {seeds.Count} seeds ({seeds.First}..{seeds.Last}), "
+            + $"{_virtualTime.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second"));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"reached: {_reached.Masterships} masterships, {_reached.StepDowns} step-downs, "
-            + $"{_reached.LeasesLost} of them by timeout, {_reached.Formations} formations, "
-            + $"{_reached.FormationSwitches} switches of the formation, {_reached.Waits} waits for a majority, "
-            + $"{_reached.MinorityStops} stops in a minority, {_reached.SplitStops} in a split, "
-            + $"{_reached.Dispatches} dispatched, {_reached.NamesRefused} refused because of their name, "
-            + $"{_reached.Faults} faults, {_reached.Messages} messages; "
+            $"reached: {_coverage.Masterships} masterships, {_coverage.StepDowns} step-downs, "
+            + $"{_coverage.LeasesLost} of them by timeout, {_coverage.Formations} formations, "
+            + $"{_coverage.FormationSwitches} switches of the formation, {_coverage.Waits} waits for a majority, "
+            + $"{_coverage.MinorityStops} stops in a minority, {_coverage.SplitStops} in a split, "
+            + $"{_coverage.Dispatches} dispatched, {_coverage.NamesRefused} refused because of their name, "
+            + $"{_coverage.Faults} faults, {_coverage.Messages} messages; "
             + $"longest time without faults until all nodes agreed: {_maxSettleTime.TotalSeconds:F1} s"));
         if (seeds.Count == 1 && _last is { } report) Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }
 
     /// <summary>Runs the failed seed again to print its last events. The result is the same, because the run is deterministic.</summary>
-    private void Explain(FailedSeed failed)
+    private void PrintFailure(FailedSeed failed)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
         var run = new VotingSimulationRun(template with { Seed = failed.Seed, Trace = TextWriter.Null });

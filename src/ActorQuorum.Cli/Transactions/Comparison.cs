@@ -83,7 +83,7 @@ internal static class Comparison
         var end = start;
         if (line[start] is '"' or '\'')
         {
-            end = ShellWords.Quoted(line, start, text) + 1;
+            end = ShellWords.ReadQuoted(line, start, text) + 1;
         }
         else
         {

@@ -11,42 +11,42 @@ internal static class ShellWords
     {
         var words = new List<string>();
         var word = new StringBuilder();
-        var isOpen = false;
+        var isInWord = false;
         for (var at = 0; at < line.Length; at++)
         {
             var c = line[at];
             if (char.IsWhiteSpace(c))
             {
-                if (isOpen) words.Add(word.ToString());
+                if (isInWord) words.Add(word.ToString());
                 word.Clear();
-                isOpen = false;
+                isInWord = false;
                 continue;
             }
 
-            isOpen = true;
-            if (c is '"' or '\'') at = Quoted(line, at, word);
+            isInWord = true;
+            if (c is '"' or '\'') at = ReadQuoted(line, at, word);
             else word.Append(c);
         }
 
-        if (isOpen) words.Add(word.ToString());
+        if (isInWord) words.Add(word.ToString());
         return words;
     }
 
     /// <summary>Reads a quoted text that begins at <paramref name="start"/>. Returns the position of its closing quote.</summary>
-    public static int Quoted(string line, int start, StringBuilder into)
+    public static int ReadQuoted(string line, int start, StringBuilder into)
     {
         var quote = line[start];
         for (var at = start + 1; at < line.Length; at++)
         {
             if (line[at] == quote) return at;
-            if (line[at] == '\\' && quote == '"') at = Escaped(line, at, into);
+            if (line[at] == '\\' && quote == '"') at = ReadEscape(line, at, into);
             else into.Append(line[at]);
         }
 
         throw new FormatException($"the quote {quote} is not closed");
     }
 
-    private static int Escaped(string line, int backslash, StringBuilder into)
+    private static int ReadEscape(string line, int backslash, StringBuilder into)
     {
         var letter = backslash + 1 < line.Length ? line[backslash + 1] : ' ';
         var digits = letter switch { 'x' => 2, 'u' => 4, _ => 0 };

@@ -9,8 +9,8 @@ namespace ActorQuorum.Cli.Transactions;
 /// </summary>
 /// <param name="input">The lines.</param>
 /// <param name="keys">The namespace.</param>
-/// <param name="conversation">Receives prompts and errors in interactive mode; null otherwise.</param>
-internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? conversation)
+/// <param name="prompts">Receives prompts and errors in interactive mode; null otherwise.</param>
+internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? prompts)
 {
     // Bounds the memory used for parsing. The store's own limit on requests is much lower.
     private const int MaxLines = 10_000;
@@ -29,18 +29,18 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? con
         return txn;
     }
 
-    private void ReadPart(string title, Action<string> take)
+    private void ReadPart(string title, Action<string> parseLine)
     {
-        conversation?.WriteLine(title);
+        prompts?.WriteLine(title);
         while (!_hasEnded && NextLine() is { } line)
         {
             try
             {
-                take(line);
+                parseLine(line);
             }
-            catch (FormatException e) when (conversation is not null)
+            catch (FormatException e) when (prompts is not null)
             {
-                conversation.WriteLine($"aq: {e.Message.TrimEnd('.')}. Type the line again.");
+                prompts.WriteLine($"aq: {e.Message.TrimEnd('.')}. Type the line again.");
             }
             catch (FormatException e)
             {
@@ -49,7 +49,7 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? con
             }
         }
 
-        conversation?.WriteLine();
+        prompts?.WriteLine();
     }
 
     /// <summary>Returns the next line of the current part, or null at its end.</summary>

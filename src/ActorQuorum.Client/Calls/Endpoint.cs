@@ -15,7 +15,7 @@ internal sealed class Endpoint : IDisposable
         ["etcdserver: no leader", "etcdserver: leader changed", "actorquorum: this node is not part of a cluster"];
 
     // Permission errors with this prefix depend on the address that was called. Errors about the user begin with "etcdserver: ".
-    private const string OwnPrefix = "actorquorum: ";
+    private const string ActorQuorumPrefix = "actorquorum: ";
 
     // .NET's message when the server closes a new connection before accepting a request, as a TLS node does with plaintext clients.
     private const string NotEstablished = "An HTTP/2 connection could not be established";
@@ -34,7 +34,7 @@ internal sealed class Endpoint : IDisposable
     {
         _names = names ?? TlsSettingNames.Default;
         Address = address;
-        _tls = tls ?? (EndpointAddress.IsTls(address) ? TlsClient.Of(_names) : null);
+        _tls = tls ?? (EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(_names) : null);
         var sockets = new SocketsHttpHandler
         {
             ConnectCallback = ConnectAsync, UseProxy = false,
@@ -79,13 +79,13 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
             throw _isConnected
-                ? Failed(CallFailure.AnswerLost, $"no answer in {timeout.TotalSeconds:0.#} s", e)
-                : Failed(CallFailure.NotSent, $"no connection in {timeout.TotalSeconds:0.#} s", e);
+                ? CreateException(CallFailure.AnswerLost, $"no answer in {timeout.TotalSeconds:0.#} s", e)
+                : CreateException(CallFailure.NotSent, $"no connection in {timeout.TotalSeconds:0.#} s", e);
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw Explain(e);
+            throw TranslateException(e);
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw Explain(e);
+            throw TranslateException(e);
         }
     }
 
@@ -119,36 +119,36 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw Explain(e);
+            throw TranslateException(e);
         }
     }
 
     public void Dispose() => _channel.Dispose();
 
-    public CallFailedException Explain(RpcException e) => e.Status switch
+    public CallFailedException TranslateException(RpcException e) => e.Status switch
     {
-        { DebugException: { } error } => NotConnected(error) is { } cause
-            ? Failed(CallFailure.NotSent, cause.Message, e)
-            : Failed(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
+        { DebugException: { } error } => FindConnectFailure(error) is { } cause
+            ? CreateException(CallFailure.NotSent, cause.Message, e)
+            : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
         { StatusCode: StatusCode.Unavailable } status when NotTakenMessages.Contains(status.Detail) =>
-            Failed(CallFailure.NotTaken, status.Detail, e),
-        { StatusCode: StatusCode.Unavailable } status => Failed(CallFailure.Unavailable, TextOf(status), e),
+            CreateException(CallFailure.NotTaken, status.Detail, e),
+        { StatusCode: StatusCode.Unavailable } status => CreateException(CallFailure.Unavailable, GetMessage(status), e),
 
         // Grpc.Net.Client reports a response without a gRPC status as Cancelled.
-        { StatusCode: StatusCode.Cancelled } status => Failed(CallFailure.AnswerLost, TextOf(status), e),
-        { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(OwnPrefix, StringComparison.Ordinal) =>
-            Failed(CallFailure.WrongEndpoint, status.Detail, e),
-        var status => Failed(CallFailure.Refused, TextOf(status), e),
+        { StatusCode: StatusCode.Cancelled } status => CreateException(CallFailure.AnswerLost, GetMessage(status), e),
+        { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(ActorQuorumPrefix, StringComparison.Ordinal) =>
+            CreateException(CallFailure.WrongEndpoint, status.Detail, e),
+        var status => CreateException(CallFailure.Refused, GetMessage(status), e),
     };
 
-    private CallFailedException Failed(CallFailure failure, string message, RpcException e) =>
+    private CallFailedException CreateException(CallFailure failure, string message, RpcException e) =>
         new(failure, message, e) { Address = Address };
 
     private string RefusalText => _tls is null
         ? $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}"
         : $"it closes the connection. If it needs a certificate, specify {_names.Certificate} and {_names.Key}";
 
-    private static string TextOf(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
+    private static string GetMessage(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
 
     /// <summary>Connects with its own timeout, so that a host that drops packets does not use up the time for all endpoints.</summary>
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
@@ -160,7 +160,7 @@ internal sealed class Endpoint : IDisposable
             timeout.CancelAfter(ConnectTimeout);
             await socket.ConnectAsync(context.DnsEndPoint, timeout.Token).ConfigureAwait(false);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            if (_tls is not null) stream = await _tls.SecureAsync(stream, context.DnsEndPoint.Host, timeout.Token).ConfigureAwait(false);
+            if (_tls is not null) stream = await _tls.HandshakeAsync(stream, context.DnsEndPoint.Host, timeout.Token).ConfigureAwait(false);
             _isConnected = true;
             return stream;
         }
@@ -173,7 +173,7 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Returns why there was no usable connection, or null if the request may have been sent.</summary>
-    private NotConnectedException? NotConnected(Exception? e)
+    private NotConnectedException? FindConnectFailure(Exception? e)
     {
         for (; e is not null; e = e.InnerException)
         {

@@ -3,19 +3,19 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>Client addresses: host:port, or https://host:port.</summary>
 internal static class EndpointAddress
 {
-    private const string Tls = "https://";
+    private const string HttpsPrefix = "https://";
 
     /// <summary>Normalizes an address to host:port or https://host:port. Returns null if it is invalid.</summary>
-    public static string? Parse(string word)
+    public static string? Parse(string address)
     {
-        var whole = word.Contains("://", StringComparison.Ordinal) ? word : "http://" + word;
-        return Uri.TryCreate(whole, UriKind.Absolute, out var uri) && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps)
-            && uri.PathAndQuery == "/" && uri.UserInfo.Length == 0 && whole.TrimEnd('/').EndsWith($":{uri.Port}", StringComparison.Ordinal)
-                ? $"{(uri.Scheme == Uri.UriSchemeHttps ? Tls : "")}{uri.Host}:{uri.Port}"
+        var url = address.Contains("://", StringComparison.Ordinal) ? address : "http://" + address;
+        return Uri.TryCreate(url, UriKind.Absolute, out var uri) && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps)
+            && uri.PathAndQuery == "/" && uri.UserInfo.Length == 0 && url.TrimEnd('/').EndsWith($":{uri.Port}", StringComparison.Ordinal)
+                ? $"{(uri.Scheme == Uri.UriSchemeHttps ? HttpsPrefix : "")}{uri.Host}:{uri.Port}"
                 : null;
     }
 
-    public static bool IsTls(string address) => address.StartsWith(Tls, StringComparison.Ordinal);
+    public static bool IsTls(string address) => address.StartsWith(HttpsPrefix, StringComparison.Ordinal);
 
-    public static string HostAndPort(string address) => IsTls(address) ? address[Tls.Length..] : address;
+    public static string HostAndPort(string address) => IsTls(address) ? address[HttpsPrefix.Length..] : address;
 }

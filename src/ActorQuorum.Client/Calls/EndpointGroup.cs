@@ -18,7 +18,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     // Allows for the time that the server takes to hash the password.
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
-    private volatile Endpoint? _answering;
+    private volatile Endpoint? _preferred;
     private long _answeredAt;
 
     private enum ProbeResult
@@ -27,8 +27,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         Leaderless,
 
         /// <summary>The probe timed out. The node may be busy or paused.</summary>
-        Late,
-        Silent,
+        TimedOut,
+        Unreachable,
     }
 
     public IReadOnlyList<Endpoint> Endpoints => endpoints;
@@ -42,32 +42,32 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        var began = Stopwatch.GetTimestamp();
-        var trusted = Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _answering : null;
+        var startedAt = Stopwatch.GetTimestamp();
+        var recentlyUsed = Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
         var next = new Queue<Endpoint>(InOrder());
         Queue<Endpoint>? late = null;
-        var isPatient = false;
+        var useLongTimeout = false;
         var leaderless = new Queue<Endpoint>();
-        var isLast = false;
+        var isLastPass = false;
         var reasons = new List<string>();
         CallFailedException? refusal = null;
         while (true)
         {
             if (!next.TryDequeue(out var endpoint))
             {
-                if (isLast) break;
-                if (late is not null && !isPatient) (next, isPatient) = (late, true);
-                else (next, isLast) = (leaderless, true);
+                if (isLastPass) break;
+                if (late is not null && !useLongTimeout) (next, useLongTimeout) = (late, true);
+                else (next, isLastPass) = (leaderless, true);
                 continue;
             }
 
-            if (endpoint != trusted && !isLast
-                && await ProbeAsync(endpoint, Remaining(), isPatient, cancellationToken).ConfigureAwait(false) is (var result, var reason)
+            if (endpoint != recentlyUsed && !isLastPass
+                && await ProbeAsync(endpoint, Remaining(), useLongTimeout, cancellationToken).ConfigureAwait(false) is (var result, var reason)
                 && result != ProbeResult.Ready)
             {
                 // A node without a leader holds a request until it finds one, so it is tried last.
                 if (result == ProbeResult.Leaderless) leaderless.Enqueue(endpoint);
-                else if (result == ProbeResult.Late && !isPatient) (late ??= new()).Enqueue(endpoint);
+                else if (result == ProbeResult.TimedOut && !useLongTimeout) (late ??= new()).Enqueue(endpoint);
                 else reasons.Add($"{endpoint.Address}: {reason}");
                 continue;
             }
@@ -75,7 +75,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             try
             {
                 var answer = await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
-                Trust(endpoint);
+                MarkResponsive(endpoint);
                 return answer;
             }
             catch (CallFailedException e) when (CanTryAnother(e.Failure, isWrite))
@@ -93,22 +93,22 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
         throw refusal ?? new CallFailedException(CallFailure.NoQuorum, string.Join("; ", reasons));
 
-        TimeSpan Remaining() => timeout - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
+        TimeSpan Remaining() => timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
 
     /// <summary>The endpoints in the order in which they are tried.</summary>
     public IEnumerable<Endpoint> InOrder()
     {
-        var answering = _answering;
-        return endpoints.OrderBy(endpoint => endpoint == answering ? -1 : endpoint.FailedAt);
+        var preferred = _preferred;
+        return endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
     /// <summary>Checks that a node is responsive, because a paused node accepts calls but never responds.</summary>
-    public async Task CheckAnswersAsync(Endpoint endpoint, TimeSpan timeLeft, CancellationToken cancellationToken)
+    public async Task EnsureResponsiveAsync(Endpoint endpoint, TimeSpan timeLeft, CancellationToken cancellationToken)
     {
         try
         {
-            await StatusAsync(endpoint, timeLeft, isPatient: false, cancellationToken).ConfigureAwait(false);
+            await GetStatusAsync(endpoint, timeLeft, useLongTimeout: false, cancellationToken).ConfigureAwait(false);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint or CallFailure.NotTaken)
         {
@@ -121,18 +121,18 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         foreach (var endpoint in endpoints) endpoint.Dispose();
     }
 
-    private void Trust(Endpoint endpoint)
+    private void MarkResponsive(Endpoint endpoint)
     {
         endpoint.FailedAt = 0;
         Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
-        _answering = endpoint;
+        _preferred = endpoint;
     }
 
     /// <summary>Moves an endpoint that failed to the end of the order.</summary>
     private void Demote(Endpoint endpoint)
     {
         endpoint.FailedAt = Stopwatch.GetTimestamp();
-        if (_answering == endpoint) _answering = null;
+        if (_preferred == endpoint) _preferred = null;
     }
 
     private static bool CanTryAnother(CallFailure failure, bool isWrite) => failure switch
@@ -144,19 +144,19 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
     /// <summary>Asks an endpoint for its status, because a paused node (SIGSTOP, a stuck disk) still accepts connections.</summary>
     private async Task<(ProbeResult Result, string Reason)> ProbeAsync(
-        Endpoint endpoint, TimeSpan timeLeft, bool isPatient, CancellationToken cancellationToken)
+        Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
     {
         // With a single endpoint, there is no alternative to probe for.
         if (endpoints.Count == 1) return (ProbeResult.Ready, "");
         try
         {
-            var status = await StatusAsync(endpoint, timeLeft, isPatient, cancellationToken).ConfigureAwait(false);
+            var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).ConfigureAwait(false);
             return (status.Leader == 0 ? ProbeResult.Leaderless : ProbeResult.Ready, "");
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
         {
             Demote(endpoint);
-            return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.Late : ProbeResult.Silent, e.Message);
+            return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e.Message);
         }
         catch (CallFailedException)
         {
@@ -169,12 +169,12 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         }
     }
 
-    private Task<StatusResponse> StatusAsync(Endpoint endpoint, TimeSpan timeLeft, bool isPatient, CancellationToken cancellationToken)
+    private Task<StatusResponse> GetStatusAsync(Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
     {
         // Limit each probe, so that a hung endpoint does not use up the whole timeout.
-        var (most, share) = (hasLogin ? s_probeTimeoutWithLogin : s_probeTimeout, timeLeft / (endpoints.Count + 1));
+        var (maxTimeout, share) = (hasLogin ? s_probeTimeoutWithLogin : s_probeTimeout, timeLeft / (endpoints.Count + 1));
         return endpoint.CallAsync(
             static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Status, null, options, new StatusRequest()),
-            isPatient || share < most ? share : most, cancellationToken);
+            useLongTimeout || share < maxTimeout ? share : maxTimeout, cancellationToken);
     }
 }

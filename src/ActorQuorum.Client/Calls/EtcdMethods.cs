@@ -38,9 +38,9 @@ internal static class EtcdMethods
     public static AsyncUnaryCall<LeaseKeepAliveResponse> KeepAlive(CallInvoker calls, long id, CallOptions options)
     {
         var stream = calls.AsyncDuplexStreamingCall(LeaseKeepAlive, null, options);
-        return new(AnswerAsync(), stream.ResponseHeadersAsync, stream.GetStatus, stream.GetTrailers, stream.Dispose);
+        return new(GetResponseAsync(), stream.ResponseHeadersAsync, stream.GetStatus, stream.GetTrailers, stream.Dispose);
 
-        async Task<LeaseKeepAliveResponse> AnswerAsync()
+        async Task<LeaseKeepAliveResponse> GetResponseAsync()
         {
             try
             {
@@ -62,9 +62,9 @@ internal static class EtcdMethods
         MethodType type, string service, string name, MessageParser<TRequest> requests, MessageParser<TResponse> responses)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
-        new(type, Package + service, name, Of(requests), Of(responses));
+        new(type, Package + service, name, CreateMarshaller(requests), CreateMarshaller(responses));
 
-    private static Marshaller<T> Of<T>(MessageParser<T> parser)
+    private static Marshaller<T> CreateMarshaller<T>(MessageParser<T> parser)
         where T : class, IMessage<T> =>
         Marshallers.Create(static message => message.ToByteArray(), parser.ParseFrom);
 }

@@ -16,9 +16,9 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
     /// <exception cref="RpcException">The login failed.</exception>
-    public async ValueTask<string?> TokenAsync(CallInvoker calls, CancellationToken cancellationToken)
+    public async ValueTask<string?> GetTokenAsync(CallInvoker calls, CancellationToken cancellationToken)
     {
-        if (_issued is { } known && time.GetElapsedTime(known.Timestamp) < s_tokenLifetime) return known.Text;
+        if (_issued is { } cached && time.GetElapsedTime(cached.Timestamp) < s_tokenLifetime) return cached.Text;
         string? token;
         try
         {
@@ -49,7 +49,7 @@ internal sealed class LoginHandler(Login login, HttpMessageHandler inner) : Dele
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (request.RequestUri!.AbsolutePath != s_loginPath
-            && await login.TokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
+            && await login.GetTokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
             request.Headers.TryAddWithoutValidation("authorization", token);
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
     }

@@ -13,7 +13,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 {
     // Asks the node to cancel the watch when it has no leader, because it would no longer receive changes.
     private static readonly Metadata s_requireLeader = new() { { "hasleader", "true" } };
-    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Yields the responses that contain events, until cancelled.</summary>
     /// <exception cref="CompactedException">The next changes were compacted.</exception>
@@ -38,7 +38,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 (isStarted, sinceLost) = (true, null);
                 if (response!.Canceled) throw ToException(endpoint, request, response);
                 if (response.Events.Count > 0) yield return response;
-                if (!response.Created) request.StartRevision = NextOf(response);
+                if (!response.Created) request.StartRevision = GetNextRevision(response);
             }
 
             sinceLost ??= Stopwatch.StartNew();
@@ -46,7 +46,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 throw new CallFailedException(
                     CallFailure.NoQuorum,
                     $"no node can resume the watch at revision {request.StartRevision}; last error: {endpoint.Address}: {reason}.");
-            await Task.Delay(s_pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(s_retryDelay, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     /// A revision is never split across responses. A response without events means that nothing changed up to the revision in its
     /// header.
     /// </summary>
-    private static long NextOf(WatchResponse response) =>
+    private static long GetNextRevision(WatchResponse response) =>
         1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
 
     private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response) =>

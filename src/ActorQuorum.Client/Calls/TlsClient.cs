@@ -16,14 +16,14 @@ internal sealed record TlsSettingNames(string Authority, string Certificate, str
 internal sealed class TlsClient
 {
     private readonly X509ChainPolicy? _trust;
-    private readonly SslStreamCertificateContext? _own;
+    private readonly SslStreamCertificateContext? _certificate;
     private readonly TlsSettingNames _names;
 
-    private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? own, TlsSettingNames names) =>
-        (_trust, _own, _names) = (trust, own, names);
+    private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? certificate, TlsSettingNames names) =>
+        (_trust, _certificate, _names) = (trust, certificate, names);
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
-    public static TlsClient Of(TlsSettingNames names) => new(null, null, names);
+    public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
 
     /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
@@ -36,14 +36,14 @@ internal sealed class TlsClient
             authority is null
                 ? null
                 : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
-            certificate is null ? null : Read(names.Certificate, certificate, path => CertificateFile.ReadOwn(path, key, password: null)),
+            certificate is null ? null : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password: null)),
             names);
     }
 
     /// <exception cref="IOException">The server has no valid certificate, or does not support TLS.</exception>
-    public async Task<SslStream> SecureAsync(Stream connection, string host, CancellationToken cancellationToken)
+    public async Task<SslStream> HandshakeAsync(Stream connection, string host, CancellationToken cancellationToken)
     {
-        string? objection = null;
+        string? validationError = null;
         var stream = new SslStream(connection);
         try
         {
@@ -52,10 +52,10 @@ internal sealed class TlsClient
                 {
                     TargetHost = host,
                     ApplicationProtocols = [SslApplicationProtocol.Http2],
-                    ClientCertificateContext = _own,
+                    ClientCertificateContext = _certificate,
                     CertificateChainPolicy = _trust,
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (objection = Validate(host, certificate, chain, errors)) is null,
+                        (validationError = Validate(host, certificate, chain, errors)) is null,
                 },
                 cancellationToken).ConfigureAwait(false);
             return stream;
@@ -65,7 +65,7 @@ internal sealed class TlsClient
             await stream.DisposeAsync().ConfigureAwait(false);
             if (e is AuthenticationException or IOException)
                 throw new IOException(
-                    objection ?? $"the TLS handshake failed: {Innermost(e).TrimEnd('.')}. Does this port support TLS?", e);
+                    validationError ?? $"the TLS handshake failed: {GetInnermostMessage(e).TrimEnd('.')}. Does this port support TLS?", e);
             throw;
         }
     }
@@ -83,22 +83,22 @@ internal sealed class TlsClient
     }
 
     /// <summary>Returns why a server's certificate is refused, or null.</summary>
-    private string? Validate(string host, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
+    private string? Validate(string host, X509Certificate? presented, X509Chain? chain, SslPolicyErrors errors)
     {
         if (errors == SslPolicyErrors.None) return null;
-        if (shown is not X509Certificate2 certificate) return "it has no certificate";
+        if (presented is not X509Certificate2 certificate) return "it has no certificate";
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 certificate, chain, "its certificate is not meant for servers",
                 $"no trusted authority has signed its certificate: specify the certificate authority with {_names.Authority}")
-            : $"its certificate is not for {host}, but for {string.Join(", ", HostsOf(certificate))}";
+            : $"its certificate is not for {host}, but for {string.Join(", ", GetHosts(certificate))}";
     }
 
-    private static IEnumerable<string> HostsOf(X509Certificate2 certificate) =>
+    private static IEnumerable<string> GetHosts(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(
             names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
 
-    private static string Innermost(Exception e)
+    private static string GetInnermostMessage(Exception e)
     {
         while (e.InnerException is { } inner) e = inner;
         return e.Message;

@@ -85,7 +85,7 @@ internal sealed class Effects
     public List<RaftMessage> Messages { get; } = [];
 
     /// <summary>The changes to write to disk, or null. Requests from successive turns must be written in order.</summary>
-    public Persist? Persist { get; set; }
+    public PersistRequest? Persist { get; set; }
 
     /// <summary>Entries to apply. They are committed and durable on this node.</summary>
     public ImmutableArray<Entry> Apply { get; set; } = [];
@@ -108,7 +108,7 @@ internal sealed class Effects
     public ConfigurationInUse? Configuration { get; set; }
 
     /// <summary>Followers that need a snapshot. Answer each with <see cref="SnapshotSent"/> or <see cref="SnapshotFailed"/>.</summary>
-    public List<MemberId> SnapshotsWanted { get; } = [];
+    public List<MemberId> SnapshotRequests { get; } = [];
 
     /// <summary>A snapshot to store and install; null if there is none. Answer with <see cref="SnapshotInstalled"/>.</summary>
     public SnapshotMetadata? InstallSnapshot { get; set; }
@@ -125,7 +125,7 @@ internal sealed class Effects
         ChangesDone.Clear();
         ChangesRefused.Clear();
         Configuration = null;
-        SnapshotsWanted.Clear();
+        SnapshotRequests.Clear();
         InstallSnapshot = null;
     }
 }

@@ -27,7 +27,7 @@ internal sealed record Read(long RequestId) : RaftInput
     public bool CanWait { get; init; }
 }
 
-/// <summary>A <see cref="Persist"/> and all earlier ones are durable.</summary>
+/// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable.</summary>
 internal sealed record Persisted(long LastIndex, long Generation, long Sequence) : RaftInput;
 
 /// <summary>The state machine has applied all entries up to an index.</summary>

@@ -39,7 +39,7 @@ internal sealed record AppendEntries(
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
     public long Session { get; init; }
 
-    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.FingerprintOf"/>); zero if unknown.</summary>
+    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.</summary>
     public ulong Founding { get; init; }
 }
 
@@ -67,7 +67,7 @@ internal sealed record Heartbeat(
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
     public long Session { get; init; }
 
-    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.FingerprintOf"/>); zero if unknown.</summary>
+    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.</summary>
     public ulong Founding { get; init; }
 }
 

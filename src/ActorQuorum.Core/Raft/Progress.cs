@@ -7,7 +7,7 @@ namespace ActorQuorum.Core.Raft;
 /// </summary>
 internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSpan now)
 {
-    private readonly Queue<long> _underWay = new();
+    private readonly Queue<long> _inFlight = new();
     private long _roundEnd;
     private TimeSpan _roundBegan = now;
     private TimeSpan _lastRound = TimeSpan.MaxValue;
@@ -40,7 +40,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>Whether the leader is still searching for the point where the logs match, one message at a time.</summary>
     public bool IsProbing { get; private set; } = true;
 
-    public bool IsProbeOut { get; set; }
+    public bool IsProbeInFlight { get; set; }
 
     /// <summary>Whether a snapshot is being sent or installed. In this state, the leader sends heartbeats but no entries.</summary>
     public bool IsSnapshotting { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     public TimeSpan InstallDeadline { get; private set; } = TimeSpan.MaxValue;
 
     /// <summary>The earliest time to retry after a failed snapshot.</summary>
-    public TimeSpan SnapshotPause { get; private set; }
+    public TimeSpan SnapshotRetryAt { get; private set; }
 
     /// <summary>The number of consecutive failures to send a snapshot.</summary>
     public int SnapshotFailures { get; private set; }
@@ -77,7 +77,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// </summary>
     public TimeSpan LastAdvance { get; set; } = now;
 
-    public int UnderWay => _underWay.Count;
+    public int InFlightCount => _inFlight.Count;
 
     /// <summary>
     /// Resets the progress when the follower replies with a new incarnation, because the entries in its old data directory are lost.
@@ -98,17 +98,17 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Probe();
     }
 
-    public void Sent(long lastIndex, TimeSpan now)
+    public void RecordSent(long lastIndex, TimeSpan now)
     {
-        if (_underWay.Count == 0) LastAdvance = now;
+        if (_inFlight.Count == 0) LastAdvance = now;
         NextIndex = lastIndex + 1;
-        _underWay.Enqueue(lastIndex);
+        _inFlight.Enqueue(lastIndex);
     }
 
     /// <summary>
     /// Records that the follower has all entries up to <paramref name="index"/>. The leader's log ends at <paramref name="lastIndex"/>.
     /// </summary>
-    public void Matched(long index, long lastIndex, TimeSpan now)
+    public void RecordMatch(long index, long lastIndex, TimeSpan now)
     {
         if (index > MatchIndex)
         {
@@ -122,9 +122,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
         // While probing, only the probe was sent, so all later entries must still be sent.
         NextIndex = IsProbing ? MatchIndex + 1 : Math.Max(NextIndex, MatchIndex + 1);
-        while (_underWay.TryPeek(out var last) && last <= MatchIndex) _underWay.Dequeue();
+        while (_inFlight.TryPeek(out var last) && last <= MatchIndex) _inFlight.Dequeue();
         IsProbing = false;
-        IsProbeOut = false;
+        IsProbeInFlight = false;
     }
 
     /// <summary>Moves back to <paramref name="nextIndex"/>, but not before entries that the follower is known to have.</summary>
@@ -157,17 +157,17 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     /// <summary>
     /// Stops waiting for a snapshot that failed or was not installed in time. The leader probes the follower again, because only the
-    /// reply may have been lost. No other snapshot is sent before <paramref name="pause"/>.
+    /// reply may have been lost. No other snapshot is sent before <paramref name="retryAt"/>.
     /// </summary>
-    public void EndSnapshot(TimeSpan pause)
+    public void EndSnapshot(TimeSpan retryAt)
     {
         IsSnapshotting = false;
-        SnapshotPause = pause;
+        SnapshotRetryAt = retryAt;
         NextIndex = Math.Max(MatchIndex, SnapshotIndex) + 1;
         Probe();
     }
 
-    public void CaughtUp() => IsCatchingUp = false;
+    public void MarkCaughtUp() => IsCatchingUp = false;
 
     public void MarkRemoved(long index, TimeSpan deadline)
     {
@@ -183,7 +183,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     public bool HasCaughtUp(long lastIndex, TimeSpan now, TimeSpan electionTimeout) =>
         MatchIndex >= lastIndex || (_lastRound < electionTimeout && now - _roundBegan < electionTimeout);
 
-    public void Confirmed(long round) => ConfirmedRound = Math.Max(ConfirmedRound, round);
+    public void ConfirmRound(long round) => ConfirmedRound = Math.Max(ConfirmedRound, round);
 
     private void MeasureRound(long lastIndex, TimeSpan now)
     {
@@ -196,7 +196,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     private void Probe()
     {
         IsProbing = true;
-        IsProbeOut = false;
-        _underWay.Clear();
+        IsProbeInFlight = false;
+        _inFlight.Clear();
     }
 }

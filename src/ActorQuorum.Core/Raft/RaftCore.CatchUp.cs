@@ -9,24 +9,24 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     /// <summary>The catch-up rate is at least this multiple of the log's growth. Otherwise a follower could stay behind forever.</summary>
-    private const int GainOnGrowth = 2;
+    private const int CatchUpGrowthFactor = 2;
 
-    private readonly RateBound _catchUp;
+    private readonly ByteRateLimiter _catchUp;
 
     /// <summary>Returns how many bytes of entries the next message to a follower may carry, or zero if the leader must wait.</summary>
-    private int AppendRoom(Progress follower)
+    private int GetAppendBudget(Progress follower)
     {
-        if (follower.NextIndex > CommitIndex || IsNeeded(follower)) return _options.AppendSizeBytes;
-        return _catchUp.IsOpen(_now) ? Math.Min(_options.AppendSizeBytes, _options.CatchUpPieceBytes) : 0;
+        if (follower.NextIndex > CommitIndex || IsNeededForQuorum(follower)) return _options.AppendSizeBytes;
+        return _catchUp.HasCapacity(_now) ? Math.Min(_options.AppendSizeBytes, _options.CatchUpPieceBytes) : 0;
     }
 
     /// <summary>
     /// Whether commits depend on this follower catching up, because the up-to-date members do not form a quorum without it.
     /// </summary>
-    private bool IsNeeded(Progress follower) =>
+    private bool IsNeededForQuorum(Progress follower) =>
         !_memberships.Latest.IsQuorum(id =>
             id == Self
-            || (FollowerOf(id) is { } other && other != follower && Counts(other) && IsReachable(other) && other.NextIndex > CommitIndex));
+            || (FindProgress(id) is { } other && other != follower && CountsForQuorum(other) && IsReachable(other) && other.NextIndex > CommitIndex));
 
     /// <summary>Counts old entries against the rate limit, even if the limit did not apply to this follower.</summary>
     private void CountCatchUp(Progress follower, ReadOnlySpan<Entry> entries)

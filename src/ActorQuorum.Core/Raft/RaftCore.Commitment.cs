@@ -9,15 +9,15 @@ internal sealed partial class RaftCore
     private void AdvanceCommit()
     {
         if (Role != Role.Leader) return;
-        var index = _memberships.Latest.QuorumOf(MatchIndexOf);
+        var index = _memberships.Latest.GetQuorumIndex(GetMatchIndex);
         if (index > CommitIndex && _log.TermAt(index) == Term) Commit(index);
     }
 
     /// <summary>Returns a member's match index. For the leader itself, only durable entries count.</summary>
-    private long MatchIndexOf(MemberId id)
+    private long GetMatchIndex(MemberId id)
     {
         if (id == Self) return _log.DurableIndex;
-        return FollowerOf(id) is { } follower && Counts(follower) ? follower.MatchIndex : 0;
+        return FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.MatchIndex : 0;
     }
 
     private void Commit(long index)

@@ -53,7 +53,7 @@ internal sealed partial class RaftCore
 
     private void OnRequestVote(RequestVote request)
     {
-        if (IsSticky && !request.IsTransfer)
+        if (HasActiveLeader && !request.IsTransfer)
         {
             Answer(request, isGranted: false);
             return;
@@ -64,7 +64,7 @@ internal sealed partial class RaftCore
             // A pre-vote is not binding, so neither the term nor the vote changes.
             Answer(
                 request,
-                CanVote && request.Term >= Term && !IsOfReplaced(request) && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
+                CanVote && request.Term >= Term && !UsesOldIncarnation(request) && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
             return;
         }
 
@@ -88,11 +88,11 @@ internal sealed partial class RaftCore
         && request.Term == Term
         && (Vote.IsNone || Vote == request.From)
         && (Leader.IsNone || Leader == request.From)
-        && !IsOfReplaced(request)
+        && !UsesOldIncarnation(request)
         && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm);
 
     /// <summary>Dissertation §6.2, §9.6: a node refuses to vote if it is the leader or has heard from the leader recently.</summary>
-    private bool IsSticky =>
+    private bool HasActiveLeader =>
         Role == Role.Leader || (!Leader.IsNone && _now - _leaderLastHeard < _options.ElectionTimeout);
 
     private void Answer(RequestVote request, bool isGranted) =>
@@ -109,11 +109,11 @@ internal sealed partial class RaftCore
             return;
         }
 
-        var asked = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
-        if (Role != asked || reply.RequestTerm != Term) return;
+        var expectedRole = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
+        if (Role != expectedRole || reply.RequestTerm != Term) return;
 
         // A reply counts only if the log binds the sender to this incarnation. Otherwise a member with a wiped disk could vote twice.
-        if (reply.Incarnation != _memberships.Latest.BindingOf(reply.From)) return;
+        if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
         CountVotes();
     }
@@ -156,12 +156,12 @@ internal sealed partial class RaftCore
             Leader = MemberId.None;
         }
 
-        var hadRole = Role;
-        var hadLeader = Leader;
+        var previousRole = Role;
+        var previousLeader = Leader;
         LeaveLeadership();
-        if (hadRole == Role.Leader) ResetElectionDeadline();
+        if (previousRole == Role.Leader) ResetElectionDeadline();
         Leader = leader;
-        if (hadRole != Role.Follower || hadLeader != leader) ChangeRole(Role.Follower, cause, other);
+        if (previousRole != Role.Follower || previousLeader != leader) ChangeRole(Role.Follower, cause, other);
         _votes.Clear();
     }
 

@@ -33,7 +33,7 @@ internal sealed partial class RaftCore
     {
         get
         {
-            if (_fingerprint.View != FoundingView) _fingerprint = (FoundingView, HardState.FingerprintOf(FoundingView));
+            if (_fingerprint.View != FoundingView) _fingerprint = (FoundingView, HardState.ComputeFingerprint(FoundingView));
             return _fingerprint.Fingerprint;
         }
     }
@@ -48,7 +48,7 @@ internal sealed partial class RaftCore
     private void StartIdentity()
     {
         _introductionDeadline = _now;
-        if (!CanVote && !IsFoundingOver && _options.Members.Length == 1) Found([new(Self, _options.Incarnation)]);
+        if (!CanVote && !IsFoundingOver && _options.Members.Length == 1) FoundCluster([new(Self, _options.Incarnation)]);
     }
 
     private void Introduce()
@@ -85,8 +85,8 @@ internal sealed partial class RaftCore
         if (IsFoundingOver) return;
 
         // Incarnations only increase, so a lower one identifies a delayed message from the sender's previous data directory.
-        var isNews = !_introductions.TryGetValue(introduction.From, out var known) || introduction.Incarnation >= known.Incarnation;
-        if (!isNews) return;
+        var isCurrent = !_introductions.TryGetValue(introduction.From, out var known) || introduction.Incarnation >= known.Incarnation;
+        if (!isCurrent) return;
         _introductions[introduction.From] = introduction;
         Prepare();
     }
@@ -96,7 +96,7 @@ internal sealed partial class RaftCore
     /// after losing its disk, even if the original cluster has grown since. The two logs may then hold different entries with the same
     /// index and term, so the node must ignore the original cluster's leader.
     /// </summary>
-    private bool IsOfAnotherFounding(ulong founding)
+    private bool HasOtherFounders(ulong founding)
     {
         if (!CanVote || founding == 0 || Fingerprint == 0 || founding == Fingerprint) return false;
         IsFoundedElsewhere = true;
@@ -118,14 +118,14 @@ internal sealed partial class RaftCore
     private bool IsUnbound => _memberships.Latest.Find(Self) is { Incarnation: 0 };
 
     /// <summary>Whether the log binds a later incarnation of this member. If so, this node must no longer vote.</summary>
-    private bool IsSuperseded => _memberships.Latest.BindingOf(Self) > _options.Incarnation;
+    private bool IsSuperseded => _memberships.Latest.GetIncarnation(Self) > _options.Incarnation;
 
     /// <summary>
     /// Whether this node or the candidate runs on a data directory that has been replaced. If both the old and the new directory voted,
     /// the member would have two votes. An incarnation newer than the bound one is accepted, because a later entry may bind it.
     /// </summary>
-    private bool IsOfReplaced(RequestVote request) =>
-        IsSuperseded || request.Incarnation < _memberships.Latest.BindingOf(request.From);
+    private bool UsesOldIncarnation(RequestVote request) =>
+        IsSuperseded || request.Incarnation < _memberships.Latest.GetIncarnation(request.From);
 
     /// <summary>
     /// Learns the founders from a proven member. If they do not include this node's incarnation, its data directory is a replacement.
@@ -136,7 +136,7 @@ internal sealed partial class RaftCore
         foreach (var member in introduction.View)
             if (member.Id == Self && member.Incarnation == _options.Incarnation)
             {
-                Found(introduction.View);
+                FoundCluster(introduction.View);
                 return;
             }
 
@@ -163,7 +163,7 @@ internal sealed partial class RaftCore
             if (!agrees) return;
         }
 
-        Found(view);
+        FoundCluster(view);
     }
 
     private ulong PreparedIncarnation(MemberId id)
@@ -174,10 +174,10 @@ internal sealed partial class RaftCore
         return 0;
     }
 
-    private void Found(ImmutableArray<Voter> view)
+    private void FoundCluster(ImmutableArray<Voter> view)
     {
         ChangeState(_state with { Founding = view, Proven = true });
-        _memberships.Found(new(view));
+        _memberships.SetFoundingMembership(new(view));
         _introductions.Clear();
         ResetElectionDeadline();
     }
@@ -186,21 +186,21 @@ internal sealed partial class RaftCore
     /// Appends an entry that binds a member to a new incarnation and records the name and addresses that the member reported.
     /// The member does not count toward the quorum that commits this entry.
     /// </summary>
-    private void Bind(MemberId id, ulong incarnation, MemberContact? told)
+    private void Bind(MemberId id, ulong incarnation, MemberContact? reportedContact)
     {
         if (Role != Role.Leader || !_transferTo.IsNone || !IsSettled || !HasCommittedInTerm) return;
         if (_memberships.Latest.Find(id) is not { } member || incarnation <= member.Incarnation) return;
         AppendConfiguration(_memberships.Latest.Bind(id, incarnation).Select(
-            each => each.Id == id ? each with { Contact = ContactOf(each, told) } : each));
+            each => each.Id == id ? each with { Contact = MergeContact(each, reportedContact) } : each));
     }
 
     /// <summary>
     /// Merges the stored contact with the reported contact. The reported name and client address take precedence, but the peer
     /// address stays as configured.
     /// </summary>
-    private static MemberContact ContactOf(ClusterMember member, MemberContact? told) =>
-        told is { IsWithinBounds: true }
-            ? new MemberContact(told.Name, member.Contact.Peer, told.Client).Or(member.Contact).Or(told)
+    private static MemberContact MergeContact(ClusterMember member, MemberContact? reportedContact) =>
+        reportedContact is { IsWithinBounds: true }
+            ? new MemberContact(reportedContact.Name, member.Contact.Peer, reportedContact.Client).Or(member.Contact).Or(reportedContact)
             : member.Contact;
 
     /// <summary>
@@ -221,7 +221,7 @@ internal sealed partial class RaftCore
         if (CanVote || Leader.IsNone) return;
         var bound = Math.Min(CommitIndex, _log.DurableIndex);
         if (_memberships.CommittedIndexAt(bound) == 0) return;
-        if (_memberships.CommittedAt(bound).BindingOf(Self) != _options.Incarnation) return;
+        if (_memberships.CommittedAt(bound).GetIncarnation(Self) != _options.Incarnation) return;
         ChangeState(_state with { Proven = true, Vote = Vote.IsNone ? Leader : Vote, Founding = _memberships.Founders });
         ResetElectionDeadline();
     }

@@ -13,9 +13,9 @@ internal sealed partial class RaftCore
     /// </summary>
     private void StartLeadership()
     {
-        FollowConfiguration();
+        UpdateFollowers();
         _round = 0;
-        _ledSince = _now;
+        _leaderSince = _now;
         _transferTo = MemberId.None;
         _waitingSince.Clear();
         _heartbeatDeadline = _now + _options.Heartbeat;
@@ -40,7 +40,7 @@ internal sealed partial class RaftCore
         var entry = new Entry(_log.LastIndex + 1, Term, kind, payload);
         _log.Append(entry);
         _memberships.Appended(entry);
-        _catchUp.Grant(GainOnGrowth * entry.SizeBytes);
+        _catchUp.Grant(CatchUpGrowthFactor * entry.SizeBytes);
         return entry;
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class RaftCore
 
     private void OnHeartbeat(Heartbeat heartbeat)
     {
-        if (IsOfAnotherFounding(heartbeat.Founding)) return;
+        if (HasOtherFounders(heartbeat.Founding)) return;
         if (heartbeat.Term < Term)
         {
             // Reply with the current term, so that the stale leader steps down.
@@ -104,8 +104,8 @@ internal sealed partial class RaftCore
 
     private void OnHeartbeatReply(HeartbeatReply reply)
     {
-        if (FindFollower(reply, reply.CanVote, reply.Session) is not { } follower) return;
-        follower.Confirmed(reply.Round);
+        if (AcceptReply(reply, reply.CanVote, reply.Session) is not { } follower) return;
+        follower.ConfirmRound(reply.Round);
         ConfirmReads();
         RetryAppend(follower);
     }
@@ -113,7 +113,7 @@ internal sealed partial class RaftCore
     /// <summary>
     /// Records a reply and returns the sender's progress. Returns null if the reply is stale or this node is no longer the leader.
     /// </summary>
-    private Progress? FindFollower(RaftMessage reply, bool canVote, long session)
+    private Progress? AcceptReply(RaftMessage reply, bool canVote, long session)
     {
         if (reply.Term > Term)
         {
@@ -124,7 +124,7 @@ internal sealed partial class RaftCore
         }
 
         if (Role != Role.Leader || reply.Term < Term) return null;
-        var follower = FollowerOf(reply.From);
+        var follower = FindProgress(reply.From);
         if (follower is null || reply.Incarnation < follower.Incarnation || session != follower.Session) return null;
         if (reply.Incarnation > follower.Incarnation) follower.ResetIncarnation(reply.Incarnation, _log.LastIndex);
         follower.CanVote = canVote;
@@ -137,7 +137,7 @@ internal sealed partial class RaftCore
         return follower;
     }
 
-    private Progress? FollowerOf(MemberId id)
+    private Progress? FindProgress(MemberId id)
     {
         foreach (var follower in _followers)
             if (follower.Id == id)
@@ -153,23 +153,23 @@ internal sealed partial class RaftCore
     {
         if (_now < _quorumDeadline) return;
         _quorumDeadline = _now + _options.ElectionTimeout / 4;
-        var isHeard = _memberships.Latest.IsQuorum(id =>
-            id == Self || (FollowerOf(id) is { } follower && Counts(follower) && IsReachable(follower)));
-        if (!isHeard) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
+        var hasQuorum = _memberships.Latest.IsQuorum(id =>
+            id == Self || (FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)));
+        if (!hasQuorum) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
     }
 
     /// <summary>
     /// Whether this node is the leader and every other voter has caught up, has replied within an election timeout, and counts for
     /// quorums. Only then can the cluster safely tolerate the loss of a voter's disk.
     /// </summary>
-    public bool HearsAllVoters(TimeSpan now) => Role == Role.Leader && OtherVoters().All(id =>
-        FollowerOf(id) is { } follower && Counts(follower) && now - follower.LastHeard < _options.ElectionTimeout
+    public bool AreAllVotersHealthy(TimeSpan now) => Role == Role.Leader && OtherVoters().All(id =>
+        FindProgress(id) is { } follower && CountsForQuorum(follower) && now - follower.LastHeard < _options.ElectionTimeout
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
     /// <summary>
     /// A follower's replies count for a quorum only if the log binds its current incarnation and the follower knows that the binding is
     /// committed. A follower therefore never helps commit its own binding.
     /// </summary>
-    private bool Counts(Progress follower) =>
-        follower.CanVote && follower.Incarnation == _memberships.Latest.BindingOf(follower.Id);
+    private bool CountsForQuorum(Progress follower) =>
+        follower.CanVote && follower.Incarnation == _memberships.Latest.GetIncarnation(follower.Id);
 }

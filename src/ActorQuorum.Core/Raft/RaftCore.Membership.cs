@@ -13,9 +13,9 @@ internal sealed partial class RaftCore
     /// <summary>How long a leader tries to notify a member of its removal, in election timeouts.</summary>
     private const int RemovalNoticeTimeouts = 10;
 
-    private TimeSpan _ledSince;
+    private TimeSpan _leaderSince;
     private long? _changeRequest;
-    private ChangeMembers? _heldChange;
+    private ChangeMembers? _deferredChange;
     private ConfigurationInUse? _reportedConfiguration;
 
     /// <summary>Whether the latest configuration is committed and not joint, so that the next change can begin.</summary>
@@ -47,7 +47,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        var plan = PlanOf(request.Change);
+        var plan = PlanChange(request.Change);
         if (plan.Next is not { } next)
         {
             RefuseChange(request, plan.Refusal, plan.Text);
@@ -60,16 +60,16 @@ internal sealed partial class RaftCore
         else BeginChange(request.RequestId, next);
     }
 
-    private MembershipPlan PlanOf(MembershipChange change)
+    private MembershipPlan PlanChange(MembershipChange change)
     {
         var plan = MembershipPlan.For(_memberships.Latest, change, _log.LastIndex + 1);
         if (plan.Next is not { IsJoint: true } next) return plan;
-        if (change is PromoteMembers promote && BehindAmong(promote.Members) is { } behind) return behind;
+        if (change is PromoteMembers promote && RefuseIfLagging(promote.Members) is { } refusal) return refusal;
         if (HasHealthyMajority(next)) return plan;
 
         // A new leader has not heard from most members yet.
-        if (_now - _ledSince < _options.ElectionTimeout) return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
-        if (IsJustAwake) return new(null, MembershipRefusal.NotReady, "the leader was paused");
+        if (_now - _leaderSince < _options.ElectionTimeout) return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
+        if (WasRecentlyPaused) return new(null, MembershipRefusal.NotReady, "the leader was paused");
         return new(
             null, MembershipRefusal.NoMajority, "the leader cannot reach a majority of the new voters, so the change could never complete");
     }
@@ -78,19 +78,19 @@ internal sealed partial class RaftCore
     {
         OnHandOver(next);
         if (_transferTo.IsNone) BeginChange(request.RequestId, next);
-        else _heldChange = request;
+        else _deferredChange = request;
     }
 
     /// <summary>
     /// Resumes this leader's own removal if no successor took over in time. The node remains the leader until the change is committed.
     /// </summary>
-    private void ResumeHeldChange()
+    private void ResumeDeferredChange()
     {
-        if (_heldChange is not { } held) return;
-        _heldChange = null;
-        var plan = PlanOf(held.Change);
-        if (plan.Next is { } next) BeginChange(held.RequestId, next);
-        else RefuseChange(held, plan.Refusal, plan.Text);
+        if (_deferredChange is not { } request) return;
+        _deferredChange = null;
+        var plan = PlanChange(request.Change);
+        if (plan.Next is { } next) BeginChange(request.RequestId, next);
+        else RefuseChange(request, plan.Refusal, plan.Text);
     }
 
     private void BeginChange(long requestId, Membership next)
@@ -103,7 +103,7 @@ internal sealed partial class RaftCore
     {
         var complete = membership.Select(member => member with { Contact = member.Contact.Or(ContactFromFile(member.Id)) });
         AppendOwn(EntryKind.Configuration, complete.Encode());
-        FollowConfiguration();
+        UpdateFollowers();
     }
 
     private MemberContact ContactFromFile(MemberId id)
@@ -157,14 +157,14 @@ internal sealed partial class RaftCore
     /// </summary>
     private void RefuseChanges()
     {
-        if (_heldChange is { } held) RefuseChange(held, MembershipRefusal.NotLeader, "this member has handed over its leadership");
+        if (_deferredChange is { } request) RefuseChange(request, MembershipRefusal.NotLeader, "this member has handed over its leadership");
         if (_changeRequest is { } requestId)
         {
             _effects.ChangesRefused.Add(
                 new(requestId, MembershipRefusal.OutcomeUnknown, "the leader lost its leadership during the membership change"));
         }
 
-        _heldChange = null;
+        _deferredChange = null;
         _changeRequest = null;
     }
 
@@ -175,13 +175,13 @@ internal sealed partial class RaftCore
     /// Updates the list of followers to match the configuration. A removed member is kept for a while, so that it learns of its removal.
     /// Otherwise it would stop receiving heartbeats and start elections.
     /// </summary>
-    private void FollowConfiguration()
+    private void UpdateFollowers()
     {
         var latest = _memberships.Latest;
         var followers = new List<Progress>();
         foreach (var member in latest.Members)
             if (member.Id != Self)
-                followers.Add(ProgressOf(member));
+                followers.Add(GetOrCreateProgress(member));
         foreach (var follower in _followers)
         {
             if (latest.Find(follower.Id) is not null) continue;
@@ -192,8 +192,8 @@ internal sealed partial class RaftCore
         _followers = [.. followers.OrderBy(follower => follower.Id)];
     }
 
-    private Progress ProgressOf(ClusterMember member) =>
-        FollowerOf(member.Id) is { } known && known.Session == member.Session
+    private Progress GetOrCreateProgress(ClusterMember member) =>
+        FindProgress(member.Id) is { } known && known.Session == member.Session
             ? known
             : new(member.Id, member.Session, _log.LastIndex + 1, _now) { Contact = member.Contact };
 
@@ -203,9 +203,9 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers)
         {
             if (follower.RemovalIndex == 0) continue;
-            var knows = follower.MatchIndex >= follower.RemovalIndex && CommitIndex >= follower.RemovalIndex;
-            if (knows) SendHeartbeat(follower);
-            if (knows || _now >= follower.RemovalDeadline) _followers = [.. _followers.Where(other => other != follower)];
+            var hasRemovalEntry = follower.MatchIndex >= follower.RemovalIndex && CommitIndex >= follower.RemovalIndex;
+            if (hasRemovalEntry) SendHeartbeat(follower);
+            if (hasRemovalEntry || _now >= follower.RemovalDeadline) _followers = [.. _followers.Where(other => other != follower)];
         }
     }
 
@@ -213,7 +213,7 @@ internal sealed partial class RaftCore
     /// Whether a quorum of the new configuration is reachable and able to vote. Otherwise the cluster could never leave joint consensus.
     /// </summary>
     private bool HasHealthyMajority(Membership next) =>
-        next.IsQuorum(id => id == Self || (FollowerOf(id) is { } follower && Counts(follower) && IsReachable(follower)));
+        next.IsQuorum(id => id == Self || (FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)));
 
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 
@@ -247,8 +247,8 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers)
             if (follower.RemovalIndex > 0)
                 departing++;
-        if (_reportedConfiguration is { } told
-            && told.Latest == latest && told.IsCommitted == isCommitted && told.Departing.Length == departing) return;
+        if (_reportedConfiguration is { } previous
+            && previous.Latest == latest && previous.IsCommitted == isCommitted && previous.Departing.Length == departing) return;
         ImmutableArray<ClusterMember> leaving = departing == 0
             ? []
             : [.. _followers

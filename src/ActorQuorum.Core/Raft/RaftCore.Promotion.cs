@@ -23,7 +23,7 @@ internal sealed partial class RaftCore
             if (!_waitingSince.TryGetValue(member.Session, out var since)) _waitingSince[member.Session] = since = _now;
             if (TryPromote(member.Session)) return;
             if (_now - since < member.Timeout) continue;
-            GiveUpPromotion(member.Session);
+            CancelPromotion(member.Session);
             return;
         }
     }
@@ -40,7 +40,7 @@ internal sealed partial class RaftCore
         return true;
     }
 
-    private void GiveUpPromotion(long session) =>
+    private void CancelPromotion(long session) =>
         AppendConfiguration(_memberships.Latest.Select(
             member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));
 
@@ -48,15 +48,15 @@ internal sealed partial class RaftCore
     /// Whether a learner can become a voter without delaying commits: it is reachable, bound and proven, and keeps up with the log.
     /// </summary>
     private bool IsCaughtUp(MemberId id) =>
-        FollowerOf(id) is { } follower && Counts(follower) && IsReachable(follower)
+        FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)
         && follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
-    private MembershipPlan? BehindAmong(ImmutableArray<MemberId> learners)
+    private MembershipPlan? RefuseIfLagging(ImmutableArray<MemberId> learners)
     {
         foreach (var id in learners)
         {
             if (IsCaughtUp(id)) continue;
-            var state = FollowerOf(id) is not { Incarnation: > 0 } follower ? "has never responded"
+            var state = FindProgress(id) is not { Incarnation: > 0 } follower ? "has never responded"
                 : !IsReachable(follower) ? "does not answer"
                 : $"has only {follower.MatchIndex} of {_log.LastIndex} log entries";
             return new(null, MembershipRefusal.LearnerNotReady, $"the learner {id} cannot become a voter yet: it {state}");

@@ -53,8 +53,8 @@ internal sealed partial class RaftCore
 
     /// <summary>Returns the last round that a quorum answered. It also confirms all earlier rounds.</summary>
     private long ConfirmedRound() =>
-        _memberships.Latest.QuorumOf(id =>
-            id == Self ? _round : FollowerOf(id) is { } follower && Counts(follower) ? follower.ConfirmedRound : 0);
+        _memberships.Latest.GetQuorumIndex(id =>
+            id == Self ? _round : FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.ConfirmedRound : 0);
 
     private void RefuseReads()
     {

@@ -25,17 +25,17 @@ internal sealed partial class RaftCore
 
             if (follower.IsProbing)
             {
-                if (!follower.IsProbeOut) Probe(follower);
+                if (!follower.IsProbeInFlight) Probe(follower);
                 continue;
             }
 
             while (follower.NextIndex <= _log.LastIndex
-                && follower.UnderWay < _options.AppendWindow
-                && AppendRoom(follower) is > 0 and var sizeBytes)
+                && follower.InFlightCount < _options.AppendWindow
+                && GetAppendBudget(follower) is > 0 and var sizeBytes)
             {
                 var entries = _log.Slice(follower.NextIndex, _log.LastIndex, sizeBytes);
                 SendAppend(follower, entries);
-                follower.Sent(entries[^1].Index, _now);
+                follower.RecordSent(entries[^1].Index, _now);
             }
         }
     }
@@ -46,10 +46,10 @@ internal sealed partial class RaftCore
     /// </summary>
     private void Probe(Progress follower)
     {
-        var isBlind = !IsReachable(follower) || follower.MatchIndex < follower.SnapshotIndex || follower.NextIndex > _log.LastIndex;
-        var sizeBytes = isBlind ? 0 : AppendRoom(follower);
+        var omitEntries = !IsReachable(follower) || follower.MatchIndex < follower.SnapshotIndex || follower.NextIndex > _log.LastIndex;
+        var sizeBytes = omitEntries ? 0 : GetAppendBudget(follower);
         SendAppend(follower, sizeBytes == 0 ? [] : _log.Slice(follower.NextIndex, _log.LastIndex, sizeBytes));
-        follower.IsProbeOut = true;
+        follower.IsProbeInFlight = true;
     }
 
     private void SendAppend(Progress follower, ImmutableArray<Entry> entries)
@@ -66,7 +66,7 @@ internal sealed partial class RaftCore
 
     private void OnAppendEntries(AppendEntries append)
     {
-        if (IsOfAnotherFounding(append.Founding)) return;
+        if (HasOtherFounders(append.Founding)) return;
         if (append.Term < Term)
         {
             // Raft §5.1: reject a stale term. The reply carries the current term, so the sender steps down.
@@ -155,13 +155,13 @@ internal sealed partial class RaftCore
 
     private void OnAppendEntriesReply(AppendEntriesReply reply)
     {
-        if (FindFollower(reply, reply.CanVote, reply.Session) is not { } follower) return;
+        if (AcceptReply(reply, reply.CanVote, reply.Session) is not { } follower) return;
         if (reply.IsSuccess)
         {
             Invariant.Check(
                 reply.MatchIndex <= _log.LastIndex,
                 $"{reply.From} acknowledges entry {reply.MatchIndex}, but the log ends at {_log.LastIndex}");
-            follower.Matched(reply.MatchIndex, _log.LastIndex, _now);
+            follower.RecordMatch(reply.MatchIndex, _log.LastIndex, _now);
             ReportCaughtUp(follower);
             CheckTransfer();
         }
@@ -175,8 +175,8 @@ internal sealed partial class RaftCore
     {
         var isStale = follower.IsProbing ? refusal.MatchIndex != follower.NextIndex - 1 : refusal.MatchIndex <= follower.MatchIndex;
         if (isStale) return;
-        var agreed = _log.LastPossibleMatch(refusal.HintIndex, refusal.HintTerm);
-        follower.BackOff(Math.Min(refusal.MatchIndex, agreed + 1));
+        var possibleMatch = _log.LastPossibleMatch(refusal.HintIndex, refusal.HintTerm);
+        follower.BackOff(Math.Min(refusal.MatchIndex, possibleMatch + 1));
     }
 
     /// <summary>
@@ -191,7 +191,7 @@ internal sealed partial class RaftCore
         }
         else if (follower.IsProbing)
         {
-            follower.IsProbeOut = false;
+            follower.IsProbeInFlight = false;
         }
         else if (!NeedsSnapshot(follower) && _now - follower.LastAdvance >= _options.ElectionTimeout)
         {
@@ -204,7 +204,7 @@ internal sealed partial class RaftCore
 
     private void OnUnreachable(Unreachable unreachable)
     {
-        if (Role != Role.Leader || FollowerOf(unreachable.Peer) is not { } follower) return;
+        if (Role != Role.Leader || FindProgress(unreachable.Peer) is not { } follower) return;
         if (follower.IsSnapshotting)
         {
             // If the transfer is still in progress, the snapshot sender reports the failure.
@@ -214,8 +214,8 @@ internal sealed partial class RaftCore
 
         // In-flight messages may have been lost. A follower that has not acknowledged anything to this leader may still have almost all
         // entries, so probe it before falling back to a snapshot.
-        var known = follower.MatchIndex + 1;
-        follower.BackOff(known > _log.BaseIndex ? known : follower.NextIndex);
-        follower.IsProbeOut = true;
+        var firstUnmatched = follower.MatchIndex + 1;
+        follower.BackOff(firstUnmatched > _log.BaseIndex ? firstUnmatched : follower.NextIndex);
+        follower.IsProbeInFlight = true;
     }
 }

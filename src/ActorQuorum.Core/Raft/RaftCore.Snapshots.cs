@@ -14,13 +14,13 @@ internal sealed partial class RaftCore
     private const int InstallTimeouts = 10;
 
     /// <summary>Caps the exponential backoff after failed snapshots at sixteen election timeouts.</summary>
-    private const int PauseDoublings = 4;
+    private const int MaxBackoffDoublings = 4;
 
     private long _snapshotIndex;
     private SnapshotMetadata? _installing;
 
     /// <summary>Reconciles the log with the snapshot. The node may have crashed between storing a snapshot and updating the log.</summary>
-    private void StartBehindSnapshot(DurableState durable)
+    private void RestoreFromSnapshot(DurableState durable)
     {
         var metadata = durable.Snapshot;
         Invariant.Check(
@@ -29,7 +29,7 @@ internal sealed partial class RaftCore
         if (!_log.Matches(metadata.Index, metadata.Term)) _log.Reset(metadata.Index, metadata.Term);
         if (metadata.Index > 0) _memberships.Restart(metadata);
         for (var index = Math.Max(metadata.Index, _log.BaseIndex) + 1; index <= _log.LastIndex; index++) _memberships.Appended(_log[index]);
-        _snapshotIndex = _handedToApply = AppliedIndex = CommitIndex = metadata.Index;
+        _snapshotIndex = _applyingIndex = AppliedIndex = CommitIndex = metadata.Index;
     }
 
     private void OnSnapshotTaken(SnapshotTaken taken)
@@ -47,10 +47,10 @@ internal sealed partial class RaftCore
     private void Compact()
     {
         var index = MinIndexWithin(_options.TrailingEntries, _options.TrailingSizeBytes);
-        var held = MinIndexWithin(_options.HeldEntries, _options.HeldSizeBytes);
+        var retentionFloor = MinIndexWithin(_options.HeldEntries, _options.HeldSizeBytes);
         foreach (var follower in _followers)
-            if (IsHeldFor(follower))
-                index = Math.Min(index, Math.Max(held, Math.Max(follower.SnapshotIndex, follower.MatchIndex)));
+            if (NeedsRetainedEntries(follower))
+                index = Math.Min(index, Math.Max(retentionFloor, Math.Max(follower.SnapshotIndex, follower.MatchIndex)));
         index = Math.Min(index, _log.DurableIndex);
         if (index <= _log.BaseIndex) return;
         _log.CompactTo(index);
@@ -61,16 +61,16 @@ internal sealed partial class RaftCore
     private long MinIndexWithin(long entries, long sizeBytes) =>
         Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 
-    private bool IsHeldFor(Progress follower) => follower.IsSnapshotting || (follower.IsCatchingUp && IsReachable(follower));
+    private bool NeedsRetainedEntries(Progress follower) => follower.IsSnapshotting || (follower.IsCatchingUp && IsReachable(follower));
 
     private bool NeedsSnapshot(Progress follower) => follower.NextIndex <= _log.BaseIndex;
 
     /// <summary>Skips unreachable followers, because reading the snapshot from disk would be wasted work.</summary>
     private void RequestSnapshot(Progress follower)
     {
-        if (follower.Incarnation == 0 || !IsReachable(follower) || _now < follower.SnapshotPause) return;
+        if (follower.Incarnation == 0 || !IsReachable(follower) || _now < follower.SnapshotRetryAt) return;
         follower.BeginSnapshot(_snapshotIndex);
-        _effects.SnapshotsWanted.Add(follower.Id);
+        _effects.SnapshotRequests.Add(follower.Id);
     }
 
     /// <summary>
@@ -78,7 +78,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnSnapshotSent(SnapshotSent sent)
     {
-        if (FollowerOf(sent.To) is { IsSnapshotting: true } follower)
+        if (FindProgress(sent.To) is { IsSnapshotting: true } follower)
             follower.SnapshotSent(sent.Metadata.Index, _now + (_options.ElectionTimeout * InstallTimeouts));
     }
 
@@ -87,8 +87,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnSnapshotFailed(SnapshotFailed failed)
     {
-        if (FollowerOf(failed.To) is not { IsSnapshotting: true } follower) return;
-        var pause = _options.ElectionTimeout * (1 << Math.Min(follower.SnapshotFailures, PauseDoublings));
+        if (FindProgress(failed.To) is not { IsSnapshotting: true } follower) return;
+        var pause = _options.ElectionTimeout * (1 << Math.Min(follower.SnapshotFailures, MaxBackoffDoublings));
         follower.SnapshotFailed();
         follower.EndSnapshot(_now + pause);
     }
@@ -99,7 +99,7 @@ internal sealed partial class RaftCore
     private void ReportCaughtUp(Progress follower)
     {
         if (!follower.IsCatchingUp || (follower.MatchIndex <= follower.SnapshotIndex && follower.MatchIndex < _log.LastIndex)) return;
-        if (follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout)) follower.CaughtUp();
+        if (follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout)) follower.MarkCaughtUp();
     }
 
     /// <summary>Probes a follower that has not confirmed the installation in time.</summary>
@@ -114,7 +114,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {
-        if (arrived.Term < Term || IsOfAnotherFounding(HardState.FingerprintOf(arrived.Metadata.Founding))) return;
+        if (arrived.Term < Term || HasOtherFounders(HardState.ComputeFingerprint(arrived.Metadata.Founding))) return;
         Follow(arrived.Term, arrived.From);
         var metadata = arrived.Metadata;
         if (_installing is not null) return;
@@ -133,7 +133,7 @@ internal sealed partial class RaftCore
     {
         var metadata = installed.Metadata;
         Invariant.Check(metadata.Equals(_installing), $"a snapshot up to {metadata.Index} was installed without a request");
-        Invariant.Check(metadata.Index > _handedToApply, $"a snapshot up to {metadata.Index} was installed after entry {_handedToApply}");
+        Invariant.Check(metadata.Index > _applyingIndex, $"a snapshot up to {metadata.Index} was installed after entry {_applyingIndex}");
         _installing = null;
         if (!_log.Matches(metadata.Index, metadata.Term))
         {
@@ -145,7 +145,7 @@ internal sealed partial class RaftCore
 
         Commit(metadata.Index);
         _snapshotIndex = Math.Max(_snapshotIndex, metadata.Index);
-        _handedToApply = AppliedIndex = metadata.Index;
+        _applyingIndex = AppliedIndex = metadata.Index;
         AllowVoteByBinding();
         AcknowledgeSnapshot(metadata);
     }

@@ -15,7 +15,7 @@ internal sealed partial class RaftCore
     private TimeSpan PauseTolerance => _options.ElectionTimeout / 2;
 
     /// <summary>Whether this process was paused so recently that replies from other members may still be unread.</summary>
-    private bool IsJustAwake => _now < _graceEnd || _now - _lastTick > PauseTolerance;
+    private bool WasRecentlyPaused => _now < _graceEnd || _now - _lastTick > PauseTolerance;
 
     private void OnTick()
     {

@@ -15,9 +15,9 @@ internal sealed partial class RaftCore
     /// <summary>
     /// Stops accepting proposals, so that the successor can catch up. The transfer is cancelled after an election timeout.
     /// </summary>
-    private void OnHandOver(Membership among, MemberId successor = default)
+    private void OnHandOver(Membership membership, MemberId successor = default)
     {
-        if (Role != Role.Leader || !_transferTo.IsNone || BestSuccessor(among, successor) is not { } best) return;
+        if (Role != Role.Leader || !_transferTo.IsNone || BestSuccessor(membership, successor) is not { } best) return;
         _transferTo = best.Id;
         _isTransferSent = false;
         _transferDeadline = _now + _options.ElectionTimeout;
@@ -25,13 +25,13 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Returns the voter with the longest matching log among those that answer and count for quorums.</summary>
-    private Progress? BestSuccessor(Membership among, MemberId only = default)
+    private Progress? BestSuccessor(Membership membership, MemberId only = default)
     {
         Progress? best = null;
         foreach (var follower in _followers)
         {
             if (!only.IsNone && follower.Id != only) continue;
-            if (among.Find(follower.Id) is not { IsVoter: true } || !Counts(follower) || !IsReachable(follower)) continue;
+            if (membership.Find(follower.Id) is not { IsVoter: true } || !CountsForQuorum(follower) || !IsReachable(follower)) continue;
             if (best is null || follower.MatchIndex > best.MatchIndex) best = follower;
         }
 
@@ -54,11 +54,11 @@ internal sealed partial class RaftCore
         if (_now >= _transferDeadline)
         {
             _transferTo = MemberId.None;
-            ResumeHeldChange();
+            ResumeDeferredChange();
             return;
         }
 
-        if (_isTransferSent || FollowerOf(_transferTo) is not { } successor || successor.MatchIndex < _log.LastIndex) return;
+        if (_isTransferSent || FindProgress(_transferTo) is not { } successor || successor.MatchIndex < _log.LastIndex) return;
         _isTransferSent = true;
         Send(new TimeoutNow(_options.Group, Self, _transferTo, Term, _options.Incarnation));
     }

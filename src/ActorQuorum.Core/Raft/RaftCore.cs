@@ -15,7 +15,7 @@ internal sealed partial class RaftCore
     private readonly SplitMix64 _random;
     private readonly MembershipHistory _memberships;
     private readonly Effects _effects = new();
-    private readonly List<RaftMessage> _atOnce = [];
+    private readonly List<RaftMessage> _outbox = [];
     private readonly List<RaftMessage> _onceDurable = [];
     private HardState _state;
     private TimeSpan _now;
@@ -25,7 +25,7 @@ internal sealed partial class RaftCore
     private long _stateSequence;
     private long _durableSequence;
     private TimeSpan _diskLastHeard;
-    private long _handedToApply;
+    private long _applyingIndex;
 
     /// <summary>Starts as a follower (Raft §5.2) with the state on disk.</summary>
     public RaftCore(RaftOptions options, DurableState durable, TimeSpan now)
@@ -37,7 +37,7 @@ internal sealed partial class RaftCore
         _state = durable.State;
         _now = _lastTick = now;
         _memberships = new(_state.Founding.IsEmpty ? Membership.Unbound(options.Members) : new(_state.Founding));
-        StartBehindSnapshot(durable);
+        RestoreFromSnapshot(durable);
         StartIdentity();
         ResetElectionDeadline();
     }
@@ -153,7 +153,7 @@ internal sealed partial class RaftCore
     /// <summary>Whether the current term, vote and identity are durable.</summary>
     private bool IsStateDurable => !_isStateChanged && _stateSequence <= _durableSequence;
 
-    private void Send(RaftMessage message) => _atOnce.Add(message);
+    private void Send(RaftMessage message) => _outbox.Add(message);
 
     private void SendOnceDurable(RaftMessage message) => _onceDurable.Add(message);
 
@@ -165,22 +165,22 @@ internal sealed partial class RaftCore
     {
         if (IsStateDurable)
         {
-            _effects.Messages.AddRange(_atOnce);
+            _effects.Messages.AddRange(_outbox);
         }
         else
         {
-            _onceDurable.AddRange(_atOnce);
+            _onceDurable.AddRange(_outbox);
         }
 
-        _atOnce.Clear();
-        if (!_isStateChanged && !_log.HasUnhanded && _onceDurable.Count == 0) return;
-        var (begin, truncateFrom, entries) = _log.TakeUnhanded();
+        _outbox.Clear();
+        if (!_isStateChanged && !_log.HasPendingChanges && _onceDurable.Count == 0) return;
+        var (logBase, truncateFrom, entries) = _log.TakePendingChanges();
         if (_persistSequence == _durableSequence) _diskLastHeard = _now;
         _persistSequence++;
         if (_isStateChanged) _stateSequence = _persistSequence;
         _effects.Persist = new(
             _options.Group, _isStateChanged ? _state : null, truncateFrom, entries,
-            _log.LastIndex, _log.Generation, _persistSequence, [.. _onceDurable]) { Base = begin };
+            _log.LastIndex, _log.Generation, _persistSequence, [.. _onceDurable]) { Base = logBase };
         _onceDurable.Clear();
         _isStateChanged = false;
     }
@@ -197,8 +197,8 @@ internal sealed partial class RaftCore
     private void OnApplied(Applied applied)
     {
         Invariant.Check(
-            applied.Index <= _handedToApply,
-            $"entry {applied.Index} was applied, but only entries up to {_handedToApply} were passed to the state machine");
+            applied.Index <= _applyingIndex,
+            $"entry {applied.Index} was applied, but only entries up to {_applyingIndex} were passed to the state machine");
         AppliedIndex = Math.Max(AppliedIndex, applied.Index);
     }
 
@@ -210,9 +210,9 @@ internal sealed partial class RaftCore
     {
         if (_installing is not null) return;
         var last = Math.Min(Math.Min(CommitIndex, _log.DurableIndex), AppliedIndex + _options.ApplyWindow);
-        if (last <= _handedToApply) return;
-        var entries = _log.Slice(_handedToApply + 1, last, long.MaxValue);
-        _handedToApply = last;
+        if (last <= _applyingIndex) return;
+        var entries = _log.Slice(_applyingIndex + 1, last, long.MaxValue);
+        _applyingIndex = last;
         _effects.Apply = entries;
     }
 }

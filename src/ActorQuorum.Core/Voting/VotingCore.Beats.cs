@@ -32,7 +32,7 @@ internal sealed partial class VotingCore
 
     private void OnBeat(Peer peer, Beat beat)
     {
-        if (!IsCredible(beat.Counter) || !IsCredible(beat.Epoch.Counter) || !TryRecordMessage(peer, beat.Sequence, beat.SentAt)) return;
+        if (!IsPlausible(beat.Counter) || !IsPlausible(beat.Epoch.Counter) || !TryRecordMessage(peer, beat.Sequence, beat.SentAt)) return;
         var isAnswer = beat.EchoedAt > TimeSpan.Zero && beat.EchoedAt <= _now;
         if (isAnswer && beat.EchoedAt > peer.AnsweredAt) peer.AnsweredAt = beat.EchoedAt;
         if (isAnswer && beat.EchoedAt > peer.FollowedAt && IsFollower(beat)) peer.FollowedAt = beat.EchoedAt;
@@ -62,8 +62,8 @@ internal sealed partial class VotingCore
     private void SendBeats()
     {
         if (_leaving is not null || _isStopped) return;
-        var isNews = CurrentAnnouncement != _announced;
-        if (isNews && (_isUrgent || _now - _lastBeats >= MinPause)) SendBeats(TimeSpan.Zero);
+        var hasChanged = CurrentAnnouncement != _announced;
+        if (hasChanged && (_isUrgent || _now - _lastBeats >= MinPause)) SendBeats(TimeSpan.Zero);
         if (_now < _nextBeat) return;
         _nextBeat = _nextBeat + _options.Heartbeat > _now ? _nextBeat + _options.Heartbeat : _now + _options.Heartbeat;
         SendBeats(_options.Heartbeat * 0.75);
@@ -84,10 +84,10 @@ internal sealed partial class VotingCore
 
     private void SendBeat(Peer peer)
     {
-        var word = AnnouncedClaim;
+        var claim = AnnouncedClaim;
         peer.SentAt = _now;
         _effects.Messages.Add(new Beat(
-            Self.Id, peer.Id, ++_sequence, StampedNow, peer.EchoStamp, word.Epoch, word.Master, word.ClaimState, AnnouncedStamp, _vote,
+            Self.Id, peer.Id, ++_sequence, StampedNow, peer.EchoStamp, claim.Epoch, claim.Master, claim.ClaimState, AnnouncedStamp, _vote,
             _options.Metric, _counter, AnnouncedJoining, _openSince, _participation, _contactsHash + Self.Id.Value));
     }
 

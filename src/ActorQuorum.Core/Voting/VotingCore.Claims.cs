@@ -10,7 +10,7 @@ namespace ActorQuorum.Core.Voting;
 internal sealed partial class VotingCore
 {
     private TimeSpan _claimedAt;
-    private long _tenure;
+    private long _tenureStart;
 
     private void Claim()
     {
@@ -24,7 +24,7 @@ internal sealed partial class VotingCore
         if (electors is not null) _roster = electors;
         _participation = Participation.Ordinary;
         _claimedAt = _now;
-        _tenure = counter;
+        _tenureStart = counter;
         foreach (var peer in _peers.Values) peer.FollowedAt = Peer.Never;
     }
 
@@ -37,7 +37,7 @@ internal sealed partial class VotingCore
         var entries = ImmutableArray.CreateBuilder<RosterEntry>();
         entries.Add(new(Self, _sequence));
         foreach (var peer in _peers.Values)
-            if (IsElector(peer) && (peer.IsLive || !IsBack(peer))) entries.Add(new(peer.Member, peer.LastSequence));
+            if (IsElector(peer) && (peer.IsLive || !HasRestarted(peer))) entries.Add(new(peer.Member, peer.LastSequence));
         entries.Sort(static (one, other) => one.Id.CompareTo(other.Id));
         return new(new(counter, 1), entries.ToImmutable(), []);
     }
@@ -67,43 +67,43 @@ internal sealed partial class VotingCore
         _roster.IsMajority(
             id => id == Self.Id
                 || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && last.Epoch == _epoch && last.Master == Self.Id),
-            IsIrrelevant);
+            IsExcluded);
 
     /// <summary>
     /// Whether the beat's sender follows this node. A follower accepts no other master as long as it keeps hearing from this node.
     /// </summary>
     private bool IsFollower(Beat beat) =>
-        _holder == Self.Id && beat.Master == Self.Id && beat.Epoch.Formation == _epoch.Formation && beat.Epoch.Counter >= _tenure;
+        _holder == Self.Id && beat.Master == Self.Id && beat.Epoch.Formation == _epoch.Formation && beat.Epoch.Counter >= _tenureStart;
 
-    private void OnRosterUpdate(Peer peer, RosterUpdate told)
+    private void OnRosterUpdate(Peer peer, RosterUpdate update)
     {
-        if (!IsCredible(told.Epoch.Counter) || !TryRecordMessage(peer, told.Sequence, told.SentAt)) return;
-        _seenCounter = Math.Max(_seenCounter, told.Epoch.Counter);
+        if (!IsPlausible(update.Epoch.Counter) || !TryRecordMessage(peer, update.Sequence, update.SentAt)) return;
+        _seenCounter = Math.Max(_seenCounter, update.Epoch.Counter);
         _isDirty = true;
 
         // Record the sender's new stamp without waiting for its next beat. Otherwise its roster would look stale, this node would vote
         // for another candidate, and a master that changes the roster often would be made to hand over.
-        if (peer.Last is { } last && last.Epoch.Formation == told.Epoch.Formation && told.Roster.Stamp.CompareTo(last.Stamp) > 0)
-            peer.Last = last with { Stamp = told.Roster.Stamp };
+        if (peer.Last is { } last && last.Epoch.Formation == update.Epoch.Formation && update.Roster.Stamp.CompareTo(last.Stamp) > 0)
+            peer.Last = last with { Stamp = update.Roster.Stamp };
         if (IsActingNow) return;
-        if (told.Roster.Members.Length > _options.MaxMembers)
+        if (update.Roster.Members.Length > _options.MaxMembers)
         {
             ReportFull(Self);
             return;
         }
 
-        if (peer.Id == _holder && told.Epoch == _epoch) OnOwnMasterRoster(told);
-        else if (IsTakenOutBy(told) && (!IsBound || peer.Id == _holder)) LeaveFormation();
-        else if (told.Epoch == _epoch && told.ClaimState == ClaimState.Acting && !IsBound) FollowWinner(peer, told);
-        else if (told.Epoch.Counter > _counter && (!IsBound || peer.Id == _holder)) Consider(peer, told);
+        if (peer.Id == _holder && update.Epoch == _epoch) OnOwnMasterRoster(update);
+        else if (IsRemovedBy(update) && (!IsBound || peer.Id == _holder)) LeaveFormation();
+        else if (update.Epoch == _epoch && update.ClaimState == ClaimState.Acting && !IsBound) FollowWinner(peer, update);
+        else if (update.Epoch.Counter > _counter && (!IsBound || peer.Id == _holder)) ConsiderEpoch(peer, update);
         SendBeat(peer);
     }
 
-    private void OnOwnMasterRoster(RosterUpdate told)
+    private void OnOwnMasterRoster(RosterUpdate update)
     {
-        OnMasterMessage(told.Epoch, told.ClaimState);
-        if (told.Roster.Stamp.CompareTo(_roster.Stamp) <= 0) return;
-        if (told.Roster.Contains(Self.Id)) TakeRoster(told.Roster);
+        OnMasterMessage(update.Epoch, update.ClaimState);
+        if (update.Roster.Stamp.CompareTo(_roster.Stamp) <= 0) return;
+        if (update.Roster.Contains(Self.Id)) AdoptRoster(update.Roster);
         else LeaveFormation();
     }
 
@@ -111,38 +111,38 @@ internal sealed partial class VotingCore
     /// Whether an acting master has dropped this node from a newer roster, because it considered the node gone or another incarnation
     /// took its name. This applies even if this node has claimed a higher epoch.
     /// </summary>
-    private bool IsTakenOutBy(RosterUpdate told) =>
-        told.ClaimState == ClaimState.Acting && told.Epoch.Formation == _epoch.Formation && told.Roster.Stamp.CompareTo(_roster.Stamp) > 0
-        && !told.Roster.Contains(Self.Id);
+    private bool IsRemovedBy(RosterUpdate update) =>
+        update.ClaimState == ClaimState.Acting && update.Epoch.Formation == _epoch.Formation && update.Roster.Stamp.CompareTo(_roster.Stamp) > 0
+        && !update.Roster.Contains(Self.Id);
 
     /// <summary>Switches to the winner if two nodes claimed the same epoch and this node accepted the losing claim (Raft §5.2).</summary>
-    private void FollowWinner(Peer peer, RosterUpdate told)
+    private void FollowWinner(Peer peer, RosterUpdate update)
     {
         _holder = peer.Id;
         _claimState = ClaimState.None;
         _isReleased = false;
-        OnOwnMasterRoster(told);
+        OnOwnMasterRoster(update);
     }
 
     /// <summary>Decides whether to accept a claimant's or master's higher epoch. This node must not be bound to another master.</summary>
-    private void Consider(Peer peer, RosterUpdate told)
+    private void ConsiderEpoch(Peer peer, RosterUpdate update)
     {
-        var isActing = told.ClaimState == ClaimState.Acting;
-        var isOurs = told.Epoch.Formation == _epoch.Formation;
-        var entry = told.Roster.Find(Self.Id);
+        var isActing = update.ClaimState == ClaimState.Acting;
+        var isOurs = update.Epoch.Formation == _epoch.Formation;
+        var entry = update.Roster.Find(Self.Id);
         if (entry is null) return;
-        if (isOurs ? !isActing && told.Roster.Stamp.CompareTo(_roster.Stamp) < 0 : !CanSwitchFormation(told, entry, isActing)) return;
+        if (isOurs ? !isActing && update.Roster.Stamp.CompareTo(_roster.Stamp) < 0 : !CanSwitchFormation(update, entry, isActing)) return;
         var from = _epoch.Formation;
         if (!isOurs) _roster = Roster.Empty;
-        Accept(told.Epoch, peer.Id, ClaimState.None);
-        if (isActing) _canVote = true;
-        if (!isOurs || isActing || told.Roster.Stamp.CompareTo(_roster.Stamp) > 0) TakeRoster(told.Roster);
+        Accept(update.Epoch, peer.Id, ClaimState.None);
+        if (isActing) _formationHadMaster = true;
+        if (!isOurs || isActing || update.Roster.Stamp.CompareTo(_roster.Stamp) > 0) AdoptRoster(update.Roster);
         if (isOurs) return;
         _participation = Participation.Ordinary;
-        if (isActing) Report(new FormationJoined(from, told.Epoch.Formation, peer.Member));
+        if (isActing) Report(new FormationJoined(from, update.Epoch.Formation, peer.Member));
     }
 
-    private void TakeRoster(Roster roster)
+    private void AdoptRoster(Roster roster)
     {
         foreach (var entry in roster.Members)
         {

@@ -11,7 +11,7 @@ internal sealed partial class VotingCore
     private static readonly TimeSpan s_maxContactsPause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_forgetAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_minRelease = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_spareAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_evictAfter = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_repeatRefusal = TimeSpan.FromSeconds(1);
     private ulong _contactsHash;
     private TimeSpan _fullReportedAt = Peer.Never;
@@ -21,11 +21,11 @@ internal sealed partial class VotingCore
 
     private bool IsFull => _peers.Count + 1 >= _options.MaxMembers;
 
-    private void Meet(VotingMember member, bool isGossip)
+    private void AddContact(VotingMember member, bool isGossip)
     {
         if (member.Id == Self.Id || member.Id.IsNone || _leaving is not null) return;
         if (_departed.ContainsKey(member.Id) || _peers.ContainsKey(member.Id)) return;
-        if (member.Name.Length is 0 or > VotingOptions.NameLength) return;
+        if (member.Name.Length is 0 or > VotingOptions.MaxNameLength) return;
         if (IsFull && !DropSilentContact())
         {
             if (!isGossip) ReportFull(member);
@@ -49,8 +49,8 @@ internal sealed partial class VotingCore
         Peer? oldest = null;
         foreach (var peer in _peers.Values)
         {
-            if (peer.WasLive || _now - peer.MetAt < s_spareAfter || _roster.Contains(peer.Id) || peer.Id == _holder) continue;
-            if (oldest is null || peer.MetAt < oldest.MetAt) oldest = peer;
+            if (peer.WasLive || _now - peer.DiscoveredAt < s_evictAfter || _roster.Contains(peer.Id) || peer.Id == _holder) continue;
+            if (oldest is null || peer.DiscoveredAt < oldest.DiscoveredAt) oldest = peer;
         }
 
         if (oldest is not null) Forget(oldest.Id);
@@ -62,9 +62,9 @@ internal sealed partial class VotingCore
     {
         if (IsFull)
         {
-            var spare = _peers.Values.Where(peer => peer.Id != _holder && !roster.Contains(peer.Id))
-                .OrderBy(peer => peer.IsLive).ThenBy(peer => peer.WasLive).ThenBy(peer => peer.MetAt).FirstOrDefault();
-            if (spare is not null) Forget(spare.Id);
+            var victim = _peers.Values.Where(peer => peer.Id != _holder && !roster.Contains(peer.Id))
+                .OrderBy(peer => peer.IsLive).ThenBy(peer => peer.WasLive).ThenBy(peer => peer.DiscoveredAt).FirstOrDefault();
+            if (victim is not null) Forget(victim.Id);
         }
 
         return AddPeer(member);
@@ -74,7 +74,7 @@ internal sealed partial class VotingCore
     {
         var peer = new Peer(member, _now);
         foreach (var other in _peers.Values)
-            if (other.Member.Name == member.Name) other.HasNamesake = peer.HasNamesake = true;
+            if (other.Member.Name == member.Name) other.HasDuplicateName = peer.HasDuplicateName = true;
         _peers.Add(member.Id, peer);
         _effects.Disconnect.Remove(member.Id);
         _effects.Connect.Add(member);
@@ -89,9 +89,9 @@ internal sealed partial class VotingCore
         _isDirty = true;
     }
 
-    private void OnContactList(ContactList told)
+    private void OnContactList(ContactList list)
     {
-        foreach (var member in told.Contacts) Meet(member, isGossip: true);
+        foreach (var member in list.Contacts) AddContact(member, isGossip: true);
     }
 
     private void CompareContacts(Peer peer, Beat beat)
@@ -113,13 +113,13 @@ internal sealed partial class VotingCore
     /// Forgets peers that have left or have been silent for a long time. Lost peers are kept, because they count toward the majority.
     /// Silent roster members are kept too, because their last beat determines whether their roster entry is still valid.
     /// </summary>
-    private void ForgetTheSilent()
+    private void ForgetSilentPeers()
     {
         List<MemberId>? forgotten = null;
         foreach (var (id, peer) in _peers)
         {
-            var isGone = _departed.TryGetValue(id, out var gone) && _now - gone.At >= ReleaseAfter;
-            var isIdle = !peer.IsLive && _now - peer.MetAt >= s_forgetAfter && _now - peer.HeardAt >= s_forgetAfter
+            var isGone = _departed.TryGetValue(id, out var departure) && _now - departure.At >= ReleaseAfter;
+            var isIdle = !peer.IsLive && _now - peer.DiscoveredAt >= s_forgetAfter && _now - peer.HeardAt >= s_forgetAfter
                 && !IsCounted(peer) && !_roster.Contains(id);
             if (isGone || isIdle) (forgotten ??= []).Add(id);
         }

@@ -14,7 +14,7 @@ internal sealed partial class VotingCore
     private LeavingState? _leaving;
 
     /// <summary>The nodes that recently said goodbye and have not returned.</summary>
-    public IEnumerable<VotingMember> Dispatched => _departed.Values.Where(gone => !gone.HasReturned).Select(gone => gone.Member);
+    public IEnumerable<VotingMember> Dispatched => _departed.Values.Where(departure => !departure.HasReturned).Select(departure => departure.Member);
 
     private void BeginLeaving(VotingStopReason reason, string text)
     {
@@ -29,12 +29,12 @@ internal sealed partial class VotingCore
         ContinueLeaving();
     }
 
-    private bool IsReachable(Peer peer) => SilenceOf(peer) < _options.LostAfter && !_departed.ContainsKey(peer.Id);
+    private bool IsReachable(Peer peer) => GetSilence(peer) < _options.LostAfter && !_departed.ContainsKey(peer.Id);
 
     private void ContinueLeaving()
     {
         var leaving = _leaving!;
-        if (leaving.Unheard.Count == 0 || _now >= leaving.Until)
+        if (leaving.PendingPeers.Count == 0 || _now >= leaving.Until)
         {
             _effects.Stop = leaving.Stop;
             _isStopped = true;
@@ -43,23 +43,23 @@ internal sealed partial class VotingCore
 
         if (_now < leaving.NextAt) return;
         leaving.NextAt = _now + (_options.Heartbeat / 2);
-        foreach (var id in leaving.Unheard)
+        foreach (var id in leaving.PendingPeers)
             _effects.Messages.Add(new Goodbye(Self.Id, id, AnnouncedClaim.Epoch, leaving.IsFree, _counter));
     }
 
     private void OnGoodbyeAcknowledged(MemberId from)
     {
-        if (_leaving?.Unheard.Remove(from) == true) _isDirty = true;
+        if (_leaving?.PendingPeers.Remove(from) == true) _isDirty = true;
     }
 
     private void OnGoodbye(Goodbye goodbye)
     {
         _effects.Messages.Add(new GoodbyeAcknowledged(Self.Id, goodbye.From));
         OnGoodbyeAcknowledged(goodbye.From);
-        if (!IsCredible(goodbye.Counter) || _departed.ContainsKey(goodbye.From) || !_peers.TryGetValue(goodbye.From, out var peer)) return;
+        if (!IsPlausible(goodbye.Counter) || _departed.ContainsKey(goodbye.From) || !_peers.TryGetValue(goodbye.From, out var peer)) return;
 
         // Another master's lease may depend on this member, so the member keeps counting until its promise to that master expires.
-        Remember(new(peer.Member, _now, goodbye.IsFree || IsMine(goodbye) ? _now : _now + _options.LostAfter));
+        RecordDeparture(new(peer.Member, _now, goodbye.IsFree || WasFollowingThisMaster(goodbye) ? _now : _now + _options.LostAfter));
         if (peer.Id == _holder) _isReleased = true;
         _seenCounter = Math.Max(_seenCounter, goodbye.Counter);
         _isDirty = true;
@@ -70,27 +70,27 @@ internal sealed partial class VotingCore
     /// Whether the departing member was following this master. No other lease can then depend on the member, so it stops counting
     /// immediately. Without this rule, a master could lose its majority when one of its slaves leaves.
     /// </summary>
-    private bool IsMine(Goodbye goodbye) =>
+    private bool WasFollowingThisMaster(Goodbye goodbye) =>
         IsActingNow && goodbye.Epoch.Formation == _epoch.Formation
-        && goodbye.Epoch.Counter >= _tenure && goodbye.Epoch.Counter <= _epoch.Counter;
+        && goodbye.Epoch.Counter >= _tenureStart && goodbye.Epoch.Counter <= _epoch.Counter;
 
     /// <summary>
     /// Records a departed node, and evicts the oldest record if there are too many. An evicted node that returns is logged as new.
     /// </summary>
-    private void Remember(DepartedNode gone)
+    private void RecordDeparture(DepartedNode departure)
     {
-        _departed.Add(gone.Member.Id, gone);
-        _departedOrder.Enqueue(gone.Member.Id);
+        _departed.Add(departure.Member.Id, departure);
+        _departedOrder.Enqueue(departure.Member.Id);
         if (_departedOrder.Count > MaxRemembered) _departed.Remove(_departedOrder.Dequeue());
     }
 
     private bool ForgetDispatched(VotingMember member)
     {
         var isBack = false;
-        foreach (var gone in _departed.Values)
+        foreach (var departure in _departed.Values)
         {
-            if (gone.HasReturned || !member.IsReturnOf(gone.Member)) continue;
-            gone.HasReturned = isBack = true;
+            if (departure.HasReturned || !member.IsRestartOf(departure.Member)) continue;
+            departure.HasReturned = isBack = true;
         }
 
         return isBack;
@@ -108,7 +108,7 @@ internal sealed partial class VotingCore
         public bool HasReturned { get; set; }
     }
 
-    private sealed class LeavingState(VotingStop stop, TimeSpan until, bool isFree, SortedSet<MemberId> unheard)
+    private sealed class LeavingState(VotingStop stop, TimeSpan until, bool isFree, SortedSet<MemberId> pendingPeers)
     {
         public VotingStop Stop { get; } = stop;
 
@@ -116,7 +116,7 @@ internal sealed partial class VotingCore
 
         public bool IsFree { get; } = isFree;
 
-        public SortedSet<MemberId> Unheard { get; } = unheard;
+        public SortedSet<MemberId> PendingPeers { get; } = pendingPeers;
 
         public TimeSpan NextAt { get; set; } = Peer.Never;
     }

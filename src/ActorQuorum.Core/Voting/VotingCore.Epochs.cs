@@ -5,12 +5,12 @@ namespace ActorQuorum.Core.Voting;
 /// <content>Row QC-14: an epoch must be durable before this node announces it or acts in it.</content>
 internal sealed partial class VotingCore
 {
-    private readonly SortedSet<FormationId> _left = [];
+    private readonly SortedSet<FormationId> _formerFormations = [];
     private VotingEpoch _epoch;
     private VotingEpoch _persisting;
     private MemberId _holder;
     private ClaimState _claimState;
-    private EpochClaim _before;
+    private EpochClaim _previousClaim;
     private VotingEpoch _actingEpoch;
     private long _counter;
     private long _seenCounter;
@@ -23,7 +23,7 @@ internal sealed partial class VotingCore
     /// The claim to announce in beats. Until a new epoch is durable, the node keeps announcing the previous epoch. If the master has
     /// changed, the announcement no longer includes the previous master.
     /// </summary>
-    private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _holder, _claimState) : _before;
+    private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _holder, _claimState) : _previousClaim;
 
     /// <summary>
     /// Whether this node has promised not to follow another master. Accepting an epoch binds the node until the epoch's owner resigns
@@ -37,24 +37,24 @@ internal sealed partial class VotingCore
 
     private long NextCounter => Math.Max(_counter, _seenCounter) + 1;
 
-    private bool IsCredible(long counter) =>
+    private bool IsPlausible(long counter) =>
         counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
 
-    private void Accept(VotingEpoch epoch, MemberId holder, ClaimState own)
+    private void Accept(VotingEpoch epoch, MemberId holder, ClaimState claimState)
     {
         Invariant.Check(epoch.Counter > _counter, $"epoch {epoch} was accepted after counter {_counter}");
         Invariant.Check(
             _actingEpoch.IsNone || holder == Self.Id,
             $"epoch {epoch} of {holder} was accepted while this node acts in {_actingEpoch}");
-        var word = AnnouncedClaim;
-        var isSameHolder = word.Master == holder && word.Epoch.Formation == epoch.Formation;
-        _before = isSameHolder
-            ? word
-            : word with { Master = MemberId.None, ClaimState = _holder == Self.Id ? ClaimState.Resigned : ClaimState.None };
-        if (HasFormation && _epoch.Formation != epoch.Formation) Leave(_epoch.Formation);
+        var claim = AnnouncedClaim;
+        var isSameHolder = claim.Master == holder && claim.Epoch.Formation == epoch.Formation;
+        _previousClaim = isSameHolder
+            ? claim
+            : claim with { Master = MemberId.None, ClaimState = _holder == Self.Id ? ClaimState.Resigned : ClaimState.None };
+        if (HasFormation && _epoch.Formation != epoch.Formation) RecordFormerFormation(_epoch.Formation);
         _epoch = epoch;
         _holder = holder;
-        _claimState = own;
+        _claimState = claimState;
         _counter = epoch.Counter;
         _seenCounter = Math.Max(_seenCounter, _counter);
         _isReleased = false;
@@ -81,7 +81,7 @@ internal sealed partial class VotingCore
         {
             if (epoch.Formation != _epoch.Formation) return;
             _holderHeardAt = _now;
-            _canVote |= claimState == ClaimState.Acting;
+            _formationHadMaster |= claimState == ClaimState.Acting;
         }
         else if (claimState == ClaimState.Resigned && epoch == _epoch)
         {
@@ -94,11 +94,11 @@ internal sealed partial class VotingCore
     {
         if (!HasFormation) return;
         Invariant.Check(_actingEpoch.IsNone, $"formation {_epoch.Formation} was left while this node acts in it");
-        Leave(_epoch.Formation);
+        RecordFormerFormation(_epoch.Formation);
         _epoch = VotingEpoch.None;
         _holder = MemberId.None;
         _claimState = ClaimState.None;
-        _before = default;
+        _previousClaim = default;
         _roster = Roster.Empty;
         _openSince = _sequence + 1;
         _isDirty = true;
@@ -107,11 +107,11 @@ internal sealed partial class VotingCore
     /// <summary>
     /// Records that this node left a formation. Only the newest formations are kept, because old formations no longer hold elections.
     /// </summary>
-    private void Leave(FormationId formation)
+    private void RecordFormerFormation(FormationId formation)
     {
-        _left.Add(formation);
-        _canVote = false;
-        if (_left.Count > MaxRemembered) _left.Remove(_left.Min);
+        _formerFormations.Add(formation);
+        _formationHadMaster = false;
+        if (_formerFormations.Count > MaxRemembered) _formerFormations.Remove(_formerFormations.Min);
     }
 
     /// <summary>The epoch-related fields of a beat.</summary>

@@ -33,16 +33,16 @@ internal sealed partial class VotingCore
     /// </summary>
     private FormationId OldestActingFormation()
     {
-        var eldest = FormationId.None;
+        var oldest = FormationId.None;
         foreach (var peer in _peers.Values)
         {
             var other = peer.Formation;
             if (!peer.IsLive || !peer.ClaimsToAct || other == _epoch.Formation) continue;
             if (HasFormation && _participation == Participation.Ordinary && !other.IsOlderThan(_epoch.Formation)) continue;
-            if (eldest.IsNone || other.IsOlderThan(eldest)) eldest = other;
+            if (oldest.IsNone || other.IsOlderThan(oldest)) oldest = other;
         }
 
-        return eldest;
+        return oldest;
     }
 
     /// <summary>
@@ -50,12 +50,12 @@ internal sealed partial class VotingCore
     /// entry must stem from its latest join request. Only an acting master can readmit a node that has left the formation, because a
     /// claimant may not know everything that the node agreed to there.
     /// </summary>
-    private bool CanSwitchFormation(RosterUpdate told, RosterEntry entry, bool isActing)
+    private bool CanSwitchFormation(RosterUpdate update, RosterEntry entry, bool isActing)
     {
         if (entry.Since < _openSince) return false;
-        var isKnown = _left.Contains(told.Epoch.Formation);
+        var isKnown = _formerFormations.Contains(update.Epoch.Formation);
         return isActing
-            ? _joining == told.Epoch.Formation || (IsOpen && !isKnown)
+            ? _joining == update.Epoch.Formation || (IsOpen && !isKnown)
             : IsOpen && _joining.IsNone && !isKnown;
     }
 }

@@ -34,7 +34,7 @@ internal sealed partial class VotingCore
     /// </summary>
     private TimeSpan SilenceStart(Peer peer, TimeSpan at) => peer.IsLive && at < _silenceFloor ? _silenceFloor : at;
 
-    private TimeSpan SilenceOf(Peer peer) => _now - SilenceStart(peer, peer.HeardAt);
+    private TimeSpan GetSilence(Peer peer) => _now - SilenceStart(peer, peer.HeardAt);
 
     /// <summary>
     /// Row QC-7: a peer is live if messages get through in both directions. A one-way failure takes slightly longer to detect.
@@ -42,7 +42,7 @@ internal sealed partial class VotingCore
     private bool IsLiveNow(Peer peer)
     {
         if (peer.AnsweredAt == Peer.Never || _departed.ContainsKey(peer.Id)) return false;
-        return SilenceOf(peer) < _options.LostAfter
+        return GetSilence(peer) < _options.LostAfter
             && _now - SilenceStart(peer, peer.AnsweredAt) < _options.LostAfter + (2 * _options.Heartbeat);
     }
 
@@ -59,18 +59,18 @@ internal sealed partial class VotingCore
             else if (!_departed.ContainsKey(peer.Id)) (lost ??= []).Add(peer);
         }
 
-        DropFormerStarts();
+        DropOldIncarnations();
         if (lost is null) return;
         var counts = CountMembers();
         foreach (var peer in lost)
-            if (IsCounted(peer)) Report(new MemberLost(peer.Member, SilenceOf(peer), counts.Live, counts.Lost));
+            if (IsCounted(peer)) Report(new MemberLost(peer.Member, GetSilence(peer), counts.Live, counts.Lost));
     }
 
     private void OnPeerLive(Peer peer)
     {
         var connected = 1 + _peers.Values.Count(other => other.IsLive);
         var isBack = peer.WasLive || ForgetDispatched(peer.Member)
-            || _peers.Values.Any(other => other.WasLive && peer.Member.IsReturnOf(other.Member));
+            || _peers.Values.Any(other => other.WasLive && peer.Member.IsRestartOf(other.Member));
         peer.WasLive = true;
         Report(isBack ? new MemberReturned(peer.Member, connected) : new MemberAdded(peer.Member, connected));
         SendContacts(peer);
@@ -80,19 +80,19 @@ internal sealed partial class VotingCore
     /// Row QC-5: forgets the previous incarnations of restarted nodes, so that they do not count as lost. Roster members are skipped,
     /// because only the master can remove them.
     /// </summary>
-    private void DropFormerStarts()
+    private void DropOldIncarnations()
     {
         List<MemberId>? dropped = null;
         foreach (var former in _peers.Values)
-            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id) && IsBack(former))
+            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id) && HasRestarted(former))
                 (dropped ??= []).Add(former.Id);
         foreach (var id in dropped ?? []) Forget(id);
     }
 
-    private bool IsBack(Peer former)
+    private bool HasRestarted(Peer former)
     {
         foreach (var peer in _peers.Values)
-            if (peer.IsLive && peer.Member.IsReturnOf(former.Member)) return true;
+            if (peer.IsLive && peer.Member.IsRestartOf(former.Member)) return true;
         return false;
     }
 
@@ -103,7 +103,7 @@ internal sealed partial class VotingCore
     private bool IsCounted(Peer peer)
     {
         if (_departed.ContainsKey(peer.Id)) return false;
-        if (_roster.Find(peer.Id) is { } entry) return !IsVoid(entry, peer);
+        if (_roster.Find(peer.Id) is { } entry) return !IsObsolete(entry, peer);
         return !HasFormation && peer.WasLive && peer.IsUnbound;
     }
 
@@ -115,7 +115,7 @@ internal sealed partial class VotingCore
             foreach (var entry in _roster.Members)
             {
                 if (entry.Id == Self.Id || _departed.ContainsKey(entry.Id) || !_peers.TryGetValue(entry.Id, out var peer)) continue;
-                if (IsCounted(peer) && (peer.IsLive || IsMemberYet(entry.Id))) Count(peer);
+                if (IsCounted(peer) && (peer.IsLive || HasJoined(entry.Id))) Count(peer);
             }
         }
         else
@@ -128,7 +128,7 @@ internal sealed partial class VotingCore
 
         void Count(Peer peer)
         {
-            if (peer.IsLive || IsBack(peer)) live++;
+            if (peer.IsLive || HasRestarted(peer)) live++;
             else if (IsExpected(peer)) expected++;
             else lost++;
         }
@@ -175,7 +175,7 @@ internal sealed partial class VotingCore
     {
         if (_participation == Participation.Abstaining && _now < _abstainUntil) return;
         var isOpen = HasFormation && _isEpochDurable && !IsActingNow && !IsBound && _claimState != ClaimState.Claiming
-            && !(_canVote && _roster.IsMajority(CanStillAnswer, IsIrrelevant));
+            && !(_formationHadMaster && _roster.IsMajority(CanStillAnswer, IsExcluded));
         if (isOpen && _participation != Participation.Waiting) _openSince = _sequence + 1;
         _participation = isOpen ? Participation.Waiting : Participation.Ordinary;
     }

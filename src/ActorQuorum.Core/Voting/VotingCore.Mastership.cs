@@ -12,10 +12,10 @@ internal sealed partial class VotingCore
 {
     private readonly List<TimeSpan> _followedAt = [];
     private TimeSpan _actingUntil;
-    private bool _canVote;
+    private bool _formationHadMaster;
 
     /// <summary>Resigns if the lease has expired. Runs before every input is handled.</summary>
-    private void KeepWithinLease()
+    private void ResignIfLeaseExpired()
     {
         if (!IsActingNow || _now < _actingUntil) return;
         RenewLease();
@@ -27,17 +27,17 @@ internal sealed partial class VotingCore
     /// of at least one member of that majority. Completing the change also requires a majority of the new members.
     /// </summary>
     private void RenewLease() =>
-        _actingUntil = (_roster.IsChanging ? LeaseOf(_roster.Before) : LeaseOf(_roster.Members.Select(entry => entry.Id)))
+        _actingUntil = (_roster.IsChanging ? GetLeaseStart(_roster.Before) : GetLeaseStart(_roster.Members.Select(entry => entry.Id)))
             + _options.StopAfter;
 
     /// <summary>Returns the latest time at which a majority followed this node.</summary>
-    private TimeSpan LeaseOf(IEnumerable<MemberId> members)
+    private TimeSpan GetLeaseStart(IEnumerable<MemberId> members)
     {
         _followedAt.Clear();
         foreach (var id in members)
         {
             if (id == Self.Id) _followedAt.Add(_now);
-            else if (!IsIrrelevant(id)) _followedAt.Add(_peers.TryGetValue(id, out var peer) ? peer.FollowedAt : Peer.Never);
+            else if (!IsExcluded(id)) _followedAt.Add(_peers.TryGetValue(id, out var peer) ? peer.FollowedAt : Peer.Never);
         }
 
         _followedAt.Sort();
@@ -49,7 +49,7 @@ internal sealed partial class VotingCore
         Invariant.Check(DurableEpoch == _epoch, $"this node acts in {_epoch}, but {DurableEpoch} is durable");
         _actingEpoch = _epoch;
         _claimState = ClaimState.Acting;
-        _canVote = true;
+        _formationHadMaster = true;
         _isUrgent = _isDirty = true;
         if (_roster.Stamp.Counter != _epoch.Counter) _roster = _roster with { Stamp = new(_epoch.Counter, 1) };
         UpdateRole("its election is complete");
@@ -61,7 +61,7 @@ internal sealed partial class VotingCore
         if (!IsActingNow) return;
         _actingEpoch = VotingEpoch.None;
         _claimState = ClaimState.Resigned;
-        if (!_isEpochDurable) _before = _before with { ClaimState = ClaimState.Resigned };
+        if (!_isEpochDurable) _previousClaim = _previousClaim with { ClaimState = ClaimState.Resigned };
         _isUrgent = _isDirty = true;
         UpdateRole(cause);
     }

@@ -13,7 +13,7 @@ internal sealed partial class VotingCore
         foreach (var peer in _peers.Values)
         {
             if (peer.IsLive && peer.Member.Name == Self.Name && !_departed.ContainsKey(peer.Id)
-                && IsBefore(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
+                && HasPriority(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
                 Refuse(peer, RefusalReason.NameTaken, Self);
         }
     }
@@ -22,7 +22,7 @@ internal sealed partial class VotingCore
     /// Whether <paramref name="one"/> wins a name conflict with <paramref name="other"/>. The decision uses only what both nodes have
     /// announced. Otherwise two nodes with different rosters could refuse each other, and both would stop.
     /// </summary>
-    private bool IsBefore(VotingMember one, VotingEpoch epoch, RosterStamp stamp, VotingMember other, Beat otherBeat)
+    private bool HasPriority(VotingMember one, VotingEpoch epoch, RosterStamp stamp, VotingMember other, Beat otherBeat)
     {
         var (otherEpoch, otherStamp) = (otherBeat.Epoch, otherBeat.Stamp);
         if (epoch.IsNone != otherEpoch.IsNone) return otherEpoch.IsNone;
@@ -34,7 +34,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>Returns the live node that already has the peer's name, or null.</summary>
-    private VotingMember? HolderOfNameOf(Peer peer)
+    private VotingMember? FindNameHolder(Peer peer)
     {
         if (peer.Member.Name == Self.Name) return Self;
         foreach (var entry in _roster.Members)
@@ -47,14 +47,14 @@ internal sealed partial class VotingCore
     }
 
     private bool HasBeenHeardSince(VotingMember holder, Peer newcomer) =>
-        holder.Id == Self.Id || _peers[holder.Id].HeardAt >= newcomer.MetAt + (_options.LostAfter / 2);
+        holder.Id == Self.Id || _peers[holder.Id].HeardAt >= newcomer.DiscoveredAt + (_options.LostAfter / 2);
 
-    private void Refuse(Peer peer, RefusalReason why, VotingMember? holder)
+    private void Refuse(Peer peer, RefusalReason reason, VotingMember? holder)
     {
         if (_now - peer.RefusedAt < s_repeatRefusal) return;
         peer.RefusedAt = _now;
-        _effects.Messages.Add(new Refusal(Self.Id, peer.Id, why, holder, peer.Last?.Epoch ?? VotingEpoch.None));
-        Report(new MemberRefused(peer.Member, why, holder));
+        _effects.Messages.Add(new Refusal(Self.Id, peer.Id, reason, holder, peer.Last?.Epoch ?? VotingEpoch.None));
+        Report(new MemberRefused(peer.Member, reason, holder));
     }
 
     private void OnRefusal(Peer peer, Refusal refusal)

@@ -11,7 +11,7 @@ internal sealed partial class VotingCore
 {
     private Roster _roster = Roster.Empty;
 
-    private void LeadRoster()
+    private void MaintainRoster()
     {
         if (_holder != Self.Id || !_isEpochDurable) return;
         if (IsActingNow)
@@ -43,9 +43,9 @@ internal sealed partial class VotingCore
     private void ChangeRoster()
     {
         if (_roster.IsChanging && DropDeadNewcomers()) return;
-        if (!_roster.IsMajority(HoldsRoster, IsIrrelevant)) return;
+        if (!_roster.IsMajority(HoldsRoster, IsExcluded)) return;
         if (!_roster.IsChanging) BeginChange();
-        else if (LeaseOf(_roster.Members.Select(entry => entry.Id)) + _options.StopAfter > _now)
+        else if (GetLeaseStart(_roster.Members.Select(entry => entry.Id)) + _options.StopAfter > _now)
             _roster = _roster with { Stamp = NextStamp, Before = [] };
     }
 
@@ -55,13 +55,13 @@ internal sealed partial class VotingCore
     /// </summary>
     private bool DropDeadNewcomers()
     {
-        var members = _roster.Members.RemoveAll(entry => entry.Id != Self.Id && !IsMemberYet(entry.Id) && !CanStillAnswer(entry.Id));
+        var members = _roster.Members.RemoveAll(entry => entry.Id != Self.Id && !HasJoined(entry.Id) && !CanStillAnswer(entry.Id));
         if (members.Length == _roster.Members.Length) return false;
         _roster = _roster with { Stamp = NextStamp, Members = members };
         return true;
     }
 
-    private bool IsMemberYet(MemberId id) => !_roster.IsChanging || _roster.Before.BinarySearch(id) >= 0;
+    private bool HasJoined(MemberId id) => !_roster.IsChanging || _roster.Before.BinarySearch(id) >= 0;
 
     private RosterStamp NextStamp => new(_epoch.Counter, _roster.Stamp.Counter == _epoch.Counter ? _roster.Stamp.Version + 1 : 1);
 
@@ -71,14 +71,14 @@ internal sealed partial class VotingCore
     private void BeginChange()
     {
         var members = _roster.Members.ToList();
-        var removed = members.RemoveAll(entry => _departed.ContainsKey(entry.Id) || IsVoid(entry));
+        var removed = members.RemoveAll(entry => _departed.ContainsKey(entry.Id) || IsObsolete(entry));
         Invariant.Check(members.Exists(entry => entry.Id == Self.Id), $"{Self} removes itself from its roster");
         var needsHigherEpoch = false;
         var added = 0;
         foreach (var peer in _peers.Values)
         {
             if (!AsksToJoin(peer) || !CanJoin(peer, members)) continue;
-            removed += members.RemoveAll(entry => peer.Member.IsReturnOf(entry.Member));
+            removed += members.RemoveAll(entry => peer.Member.IsRestartOf(entry.Member));
             members.Add(new(peer.Member, peer.LastSequence));
             needsHigherEpoch |= peer.Last!.Counter >= _epoch.Counter;
             added++;
@@ -92,7 +92,7 @@ internal sealed partial class VotingCore
         }
 
         members.Sort(static (one, other) => one.Id.CompareTo(other.Id));
-        ImmutableArray<MemberId> before = [.. _roster.Members.Where(entry => !IsVoid(entry)).Select(entry => entry.Id)];
+        ImmutableArray<MemberId> before = [.. _roster.Members.Where(entry => !IsObsolete(entry)).Select(entry => entry.Id)];
         _roster = new(NextStamp, [.. members], before);
         RenewLease();
     }
@@ -103,7 +103,7 @@ internal sealed partial class VotingCore
 
     private bool CanJoin(Peer peer, List<RosterEntry> members)
     {
-        if (HolderOfNameOf(peer) is { } holder)
+        if (FindNameHolder(peer) is { } holder)
         {
             // Row QC-10: the holder may be this peer's previous incarnation, not yet detected as lost. Refuse only if it is still sending.
             if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
@@ -121,8 +121,8 @@ internal sealed partial class VotingCore
         foreach (var peer in _peers.Values)
         {
             if (_departed.ContainsKey(peer.Id) || !NeedsRoster(peer)) continue;
-            var isNews = peer.RosterSent != _roster.Stamp || peer.RosterSentEpoch != _epoch;
-            if (!isNews && _now - peer.RosterSentAt < _options.Heartbeat) continue;
+            var hasChanged = peer.RosterSent != _roster.Stamp || peer.RosterSentEpoch != _epoch;
+            if (!hasChanged && _now - peer.RosterSentAt < _options.Heartbeat) continue;
             (peer.RosterSent, peer.RosterSentEpoch, peer.RosterSentAt) = (_roster.Stamp, _epoch, _now);
             _effects.Messages.Add(new RosterUpdate(Self.Id, peer.Id, ++_sequence, StampedNow, _epoch, _claimState, _roster));
         }
@@ -136,18 +136,18 @@ internal sealed partial class VotingCore
     {
         var last = peer.Last;
         if (last is not null && last.Epoch == _epoch && last.Master == Self.Id && last.Stamp == _roster.Stamp) return false;
-        if (_roster.Find(peer.Id) is { } entry) return !IsVoid(entry, peer);
+        if (_roster.Find(peer.Id) is { } entry) return !IsObsolete(entry, peer);
         return _claimState == ClaimState.Acting && peer.Formation == _epoch.Formation;
     }
 
-    private bool IsVoid(RosterEntry entry) => _peers.TryGetValue(entry.Id, out var peer) && IsVoid(entry, peer);
+    private bool IsObsolete(RosterEntry entry) => _peers.TryGetValue(entry.Id, out var peer) && IsObsolete(entry, peer);
 
     /// <summary>
     /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
     /// request. Only messages received after this node learned of the entry are considered, because a founder counts lost nodes
     /// regardless of their last message (row QC-5).
     /// </summary>
-    private bool IsVoid(RosterEntry entry, Peer peer)
+    private bool IsObsolete(RosterEntry entry, Peer peer)
     {
         if (peer.Last is not { } last || last.Epoch.Formation == _epoch.Formation || peer.HeardAt < peer.RosteredAt) return false;
         if (last.OpenSince > entry.Since) return true;
@@ -156,9 +156,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>Whether a member can be excluded from majorities, because it has left and no master's lease still depends on it.</summary>
-    private bool IsIrrelevant(MemberId id)
+    private bool IsExcluded(MemberId id)
     {
-        if (_departed.TryGetValue(id, out var gone)) return _now >= gone.FreeAt;
-        return _roster.Find(id) is { } entry && IsVoid(entry);
+        if (_departed.TryGetValue(id, out var departure)) return _now >= departure.FreeAt;
+        return _roster.Find(id) is { } entry && IsObsolete(entry);
     }
 }

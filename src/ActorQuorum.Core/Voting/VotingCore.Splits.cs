@@ -18,31 +18,31 @@ internal sealed partial class VotingCore
     {
         if (undecided > 0 || _tally.Count < 2 || _now - _settledSince < SplitTimeout) return;
         if (!VotesInFormation && (_now - _startedAt < _options.Discovery || !OldestElectingFormation().IsNone)) return;
-        var order = new CandidateOrder(VotesByOneMetric() ? _options.Metric : VotingMetric.EarliestBirth);
+        var order = new CandidateOrder(AllUseSameMetric() ? _options.Metric : VotingMetric.EarliestBirth);
         var winner = _vote;
         foreach (var (candidate, votes) in _tally)
         {
-            if (votes > _tally[winner] || (votes == _tally[winner] && order.Compare(MemberOf(candidate), MemberOf(winner)) < 0))
+            if (votes > _tally[winner] || (votes == _tally[winner] && order.Compare(FindMember(candidate), FindMember(winner)) < 0))
                 winner = candidate;
         }
 
         if (winner != _vote) LeaveSplit(winner);
     }
 
-    private bool VotesByOneMetric()
+    private bool AllUseSameMetric()
     {
         foreach (var peer in _peers.Values)
             if (peer.IsLive && IsElector(peer) && peer.Last!.Metric != _options.Metric) return false;
         return true;
     }
 
-    private VotingMember? MemberOf(MemberId id) =>
+    private VotingMember? FindMember(MemberId id) =>
         id == Self.Id ? Self : _peers.TryGetValue(id, out var peer) ? peer.Member : _roster.Find(id)?.Member;
 
     private void LeaveSplit(MemberId winner)
     {
         var cause = $"no node has a majority: {_tally[_vote]} voted like this node, "
-            + $"{_tally[winner]} for {MemberOf(winner)?.Name ?? "another"}, and only the largest group stays.";
+            + $"{_tally[winner]} for {FindMember(winner)?.Name ?? "another"}, and only the largest group stays.";
         if (_options.OnMinority == OnMinority.Stop)
         {
             BeginLeaving(VotingStopReason.NoMajority, $"It dispatches because {cause}");

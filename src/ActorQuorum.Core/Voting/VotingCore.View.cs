@@ -21,7 +21,7 @@ internal readonly record struct MemberView(VotingMember Member, MemberState Stat
 internal sealed partial class VotingCore
 {
     private ImmutableArray<MemberView> _others = [];
-    private bool _hasSeenOthers;
+    private bool _areOthersCached;
 
     /// <summary>
     /// The other known nodes, ordered by id, excluding those that said goodbye. The array is cached until the rules are evaluated again.
@@ -30,9 +30,9 @@ internal sealed partial class VotingCore
     {
         get
         {
-            if (_hasSeenOthers) return _others;
-            _hasSeenOthers = true;
-            return _others = [.. _peers.Values.Where(peer => !_departed.ContainsKey(peer.Id)).Select(ViewOf)];
+            if (_areOthersCached) return _others;
+            _areOthersCached = true;
+            return _others = [.. _peers.Values.Where(peer => !_departed.ContainsKey(peer.Id)).Select(ToView)];
         }
     }
 
@@ -41,11 +41,11 @@ internal sealed partial class VotingCore
     /// </summary>
     public long OpenSince => _openSince;
 
-    public long Sent => _sequence;
+    public long LastSentSequence => _sequence;
 
-    private MemberView ViewOf(Peer peer)
+    private MemberView ToView(Peer peer)
     {
-        var isLost = !peer.IsLive && IsCounted(peer) && !IsBack(peer) && !IsExpected(peer);
+        var isLost = !peer.IsLive && IsCounted(peer) && !HasRestarted(peer) && !IsExpected(peer);
         return new(peer.Member, peer.IsLive ? MemberState.Live : isLost ? MemberState.Lost : MemberState.Known, _roster.Contains(peer.Id));
     }
 }

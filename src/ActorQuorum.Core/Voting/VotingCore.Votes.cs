@@ -23,10 +23,10 @@ internal sealed partial class VotingCore
     {
         _vote = MemberId.None;
         if (!_joining.IsNone || _participation == Participation.Abstaining) return;
-        if (HasFormation) _vote = BestOf(_epoch.Formation);
+        if (HasFormation) _vote = FindBestCandidate(_epoch.Formation);
         if (!_vote.IsNone || VotesInFormation) return;
         var seen = OldestElectingFormation();
-        _vote = seen.IsNone ? BestOfAll() : BestOf(seen);
+        _vote = seen.IsNone ? FindBestFounder() : FindBestCandidate(seen);
     }
 
     /// <summary>
@@ -34,7 +34,7 @@ internal sealed partial class VotingCore
     /// because its claim would be refused (Raft §5.4.1). A peer that is missing from this node's roster still qualifies if it has a newer
     /// roster, which may have admitted it. A node without a formation uses this method to vote in the formation that it may join.
     /// </summary>
-    private MemberId BestOf(FormationId formation)
+    private MemberId FindBestCandidate(FormationId formation)
     {
         var isOurs = VotesInFormation && formation == _epoch.Formation;
         var newest = isOurs ? _roster.Stamp : default;
@@ -54,7 +54,7 @@ internal sealed partial class VotingCore
         peer.IsLive && peer.Formation == formation && peer.Last!.Participation == Participation.Ordinary && peer.Last.Joining.IsNone
         && (formation != _epoch.Formation || _roster.Contains(peer.Id) || peer.Last.Stamp.CompareTo(_roster.Stamp) > 0);
 
-    private MemberId BestOfAll()
+    private MemberId FindBestFounder()
     {
         var best = Self;
         foreach (var peer in _peers.Values)
@@ -66,18 +66,18 @@ internal sealed partial class VotingCore
     private bool IsElector(Peer peer)
     {
         if (_departed.ContainsKey(peer.Id)) return false;
-        if (_roster.Find(peer.Id) is { } entry) return !IsVoid(entry, peer);
-        return !VotesInFormation && peer.WasLive && peer.IsUnbound && !IsSecondOfItsName(peer);
+        if (_roster.Find(peer.Id) is { } entry) return !IsObsolete(entry, peer);
+        return !VotesInFormation && peer.WasLive && peer.IsUnbound && !LosesNameConflict(peer);
     }
 
-    private bool IsSecondOfItsName(Peer peer)
+    private bool LosesNameConflict(Peer peer)
     {
         if (peer.Member.Name == Self.Name) return true;
-        if (!peer.HasNamesake) return false;
+        if (!peer.HasDuplicateName) return false;
         foreach (var other in _peers.Values)
         {
             if (other != peer && other.Member.Name == peer.Member.Name && other.Last is { } last && !_departed.ContainsKey(other.Id)
-                && (other.IsLive || !peer.IsLive) && IsBefore(other.Member, last.Epoch, last.Stamp, peer.Member, peer.Last!)) return true;
+                && (other.IsLive || !peer.IsLive) && HasPriority(other.Member, last.Epoch, last.Stamp, peer.Member, peer.Last!)) return true;
         }
 
         return false;
@@ -88,14 +88,14 @@ internal sealed partial class VotingCore
     /// </summary>
     private FormationId OldestElectingFormation()
     {
-        var eldest = FormationId.None;
+        var oldest = FormationId.None;
         foreach (var peer in _peers.Values)
         {
             if (!peer.IsLive || peer.Formation.IsNone || peer.Last!.Participation != Participation.Ordinary) continue;
-            if (eldest.IsNone || peer.Formation.IsOlderThan(eldest)) eldest = peer.Formation;
+            if (oldest.IsNone || peer.Formation.IsOlderThan(oldest)) oldest = peer.Formation;
         }
 
-        return eldest;
+        return oldest;
     }
 
     private void CountVotes()
@@ -117,23 +117,23 @@ internal sealed partial class VotingCore
     /// During a roster change, a candidate needs a majority of both the old and the new members.
     /// </summary>
     private bool HasMajority(MemberId candidate, int votes, int electors) =>
-        VotesInFormation ? _roster.IsMajority(id => VoteOf(id) == candidate, IsIrrelevant) : 2 * votes > electors;
+        VotesInFormation ? _roster.IsMajority(id => GetVote(id) == candidate, IsExcluded) : 2 * votes > electors;
 
-    private MemberId VoteOf(MemberId id) =>
+    private MemberId GetVote(MemberId id) =>
         id == Self.Id ? _vote : _peers.TryGetValue(id, out var peer) && peer.IsLive && IsElector(peer) ? peer.Last!.Vote : MemberId.None;
 
     private void Tally(out int electors, out int silent, out int abstaining)
     {
         _tally.Clear();
         (electors, silent, abstaining) = (1, 0, 0);
-        var hash = Mixed(Mixed(0, Self.Id.Value), _vote.Value);
+        var hash = Mix(Mix(0, Self.Id.Value), _vote.Value);
         if (!_vote.IsNone) _tally[_vote] = 1;
         else abstaining++;
         foreach (var peer in _peers.Values)
         {
-            if (!IsElector(peer) || (!peer.IsLive && IsBack(peer))) continue;
+            if (!IsElector(peer) || (!peer.IsLive && HasRestarted(peer))) continue;
             electors++;
-            hash = Mixed(hash, peer.Id.Value);
+            hash = Mix(hash, peer.Id.Value);
             if (!peer.IsLive)
             {
                 silent += IsExpected(peer) ? 1 : 0;
@@ -141,7 +141,7 @@ internal sealed partial class VotingCore
             }
 
             var vote = peer.Last!.Vote;
-            hash = Mixed(hash, vote.Value);
+            hash = Mix(hash, vote.Value);
             if (vote.IsNone) abstaining++;
             else _tally[vote] = _tally.GetValueOrDefault(vote) + 1;
         }
@@ -150,5 +150,5 @@ internal sealed partial class VotingCore
         (_votesHash, _settledSince) = (hash, _now);
     }
 
-    private static ulong Mixed(ulong hash, ulong value) => ((hash ^ value) * 0x100000001B3) + 0x9E3779B97F4A7C15;
+    private static ulong Mix(ulong hash, ulong value) => ((hash ^ value) * 0x100000001B3) + 0x9E3779B97F4A7C15;
 }

@@ -30,7 +30,7 @@ internal sealed partial class VotingCore
 
     public VotingCore(VotingOptions options, VotingEpoch durable, TimeSpan now)
     {
-        _options = options.Checked();
+        _options = options.Validate();
         _order = new(options.Metric);
         _random = new(options.Seed);
         _startedAt = _now = _silenceFloor = _settledSince = now;
@@ -73,13 +73,13 @@ internal sealed partial class VotingCore
         if (_isStopped) return;
         var before = _now;
         if (now > _now) _now = now;
-        KeepWithinLease();
+        ResignIfLeaseExpired();
         ExtendDeadlinesAfterPause(before);
         switch (input)
         {
             case VotingTick: _isDirty = true; break;
             case MessageReceived(var message): OnMessage(message); break;
-            case PeerFound(var member): Meet(member, isGossip: false); break;
+            case PeerFound(var member): AddContact(member, isGossip: false); break;
             case ConnectionBroken(var peer): OnConnectionBroken(peer); break;
             case EpochDurable(var sequence): OnEpochDurable(sequence); break;
             case Dispatch: BeginLeaving(VotingStopReason.Dispatched, "It was asked to dispatch."); break;
@@ -94,7 +94,7 @@ internal sealed partial class VotingCore
         if (_isStopped) return _effects;
         if (_isDirty)
         {
-            _isDirty = _hasSeenOthers = false;
+            _isDirty = _areOthersCached = false;
             Decide();
         }
 
@@ -119,8 +119,8 @@ internal sealed partial class VotingCore
         switch (message)
         {
             case Beat beat: OnBeat(peer, beat); break;
-            case RosterUpdate told: OnRosterUpdate(peer, told); break;
-            case ContactList told: OnContactList(told); break;
+            case RosterUpdate update: OnRosterUpdate(peer, update); break;
+            case ContactList update: OnContactList(update); break;
             case Refusal refusal: OnRefusal(peer, refusal); break;
             default: throw new InvalidOperationException($"unknown message {message.GetType().Name}");
         }
@@ -142,10 +142,10 @@ internal sealed partial class VotingCore
         ChooseVote();
         CountVotes();
         if (_leaving is not null) return;
-        LeadRoster();
+        MaintainRoster();
         UpdateRole("");
-        ForgetTheSilent();
+        ForgetSilentPeers();
     }
 
-    private void Report(VotingEvent happened) => _effects.Events.Add(happened);
+    private void Report(VotingEvent votingEvent) => _effects.Events.Add(votingEvent);
 }

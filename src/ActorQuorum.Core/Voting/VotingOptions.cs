@@ -33,7 +33,7 @@ internal enum OnMinority
 /// </remarks>
 internal sealed record VotingOptions
 {
-    public const int NameLength = 300;
+    public const int MaxNameLength = 300;
 
     public required VotingMember Self { get; init; }
 
@@ -75,10 +75,10 @@ internal sealed record VotingOptions
 
     /// <summary>Validates the settings and returns this instance.</summary>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
-    public VotingOptions Checked()
+    public VotingOptions Validate()
     {
-        if (Self.Name.Length is 0 or > NameLength)
-            throw new ArgumentException($"the node's name has {Self.Name.Length} characters; it can have 1 to {NameLength}.");
+        if (Self.Name.Length is 0 or > MaxNameLength)
+            throw new ArgumentException($"the node's name has {Self.Name.Length} characters; it can have 1 to {MaxNameLength}.");
         if (Tick <= TimeSpan.Zero || Heartbeat < Tick)
             throw new ArgumentException($"the heartbeat ({Heartbeat}) is shorter than a tick ({Tick}); increase it.");
         if (StopAfter < 2 * Heartbeat)

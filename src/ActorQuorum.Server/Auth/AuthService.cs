@@ -62,7 +62,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     public override async Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context)
     {
         var (auth, header) = await ReadAsync(context);
-        var caller = access.CallerOf(context);
+        var caller = access.GetCaller(context);
         if (AccessRules.CheckRoot(auth, caller) is { } refusal && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
             throw refusal.ToException();
         var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRefusal.UserNotFound.ToException();
@@ -98,7 +98,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     public override async Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context)
     {
         var (auth, header) = await ReadAsync(context);
-        var caller = access.CallerOf(context);
+        var caller = access.GetCaller(context);
         if (AccessRules.CheckRoot(auth, caller) is { } refusal
             && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
             throw refusal.ToException();
@@ -123,7 +123,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             {
                 Kind = Kind.GrantPermission,
                 Role = request.Name,
-                Permission = request.Perm is { } permission ? Stored(permission.Key, permission.RangeEnd, (int)permission.PermType) : null,
+                Permission = request.Perm is { } permission ? ToStored(permission.Key, permission.RangeEnd, (int)permission.PermType) : null,
             },
             context),
     };
@@ -132,11 +132,11 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         AuthRoleRevokePermissionRequest request, ServerCallContext context) => new()
     {
         Header = await ChangeAsync(
-            new() { Kind = Kind.RevokePermission, Role = request.Role, Permission = Stored(request.Key, request.RangeEnd, access: 0) },
+            new() { Kind = Kind.RevokePermission, Role = request.Role, Permission = ToStored(request.Key, request.RangeEnd, access: 0) },
             context),
     };
 
-    private static StoredPermission Stored(ByteString key, ByteString rangeEnd, int access) =>
+    private static StoredPermission ToStored(ByteString key, ByteString rangeEnd, int access) =>
         new() { Key = key, RangeEnd = rangeEnd, Access = access };
 
     private static Permission ToWire(KeyPermission permission) => new()
@@ -151,7 +151,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<ResponseHeader> ChangeAsync(AuthChange change, ServerCallContext context)
     {
-        var command = Command.Encode(CommandKind.Auth, change, access.CallerOf(context));
+        var command = Command.Encode(CommandKind.Auth, change, access.GetCaller(context));
         return node.HeaderAt((await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Revision);
     }
 
@@ -165,7 +165,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsRootAsync(ServerCallContext context)
     {
         var (auth, header) = await ReadAsync(context);
-        CallAccess.ThrowIf(AccessRules.CheckRoot(auth, access.CallerOf(context)));
+        CallAccess.ThrowIf(AccessRules.CheckRoot(auth, access.GetCaller(context)));
         return (auth, header);
     }
 }

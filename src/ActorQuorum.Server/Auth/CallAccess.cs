@@ -34,7 +34,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
 
     private readonly IAuthNode? _node = node as IAuthNode;
-    private readonly UnknownUsers _unknown = new(log ?? NullLogger.Instance, time);
+    private readonly UnknownUserLog _unknownUsers = new(log ?? NullLogger.Instance, time);
 
     private enum Rule
     {
@@ -59,7 +59,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         AnyUser,
 
         /// <summary>The service checks the call itself, if necessary.</summary>
-        OfService,
+        CheckedByService,
 
         /// <summary>The call is about keys, leases or locks. The state machine checks it.</summary>
         Data,
@@ -72,7 +72,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
 
     /// <summary>Returns the authenticated user, to be included in the command or query.</summary>
     /// <exception cref="RpcException">The token is invalid.</exception>
-    public Caller CallerOf(ServerCallContext context) => CallerOf(State, context);
+    public Caller GetCaller(ServerCallContext context) => GetCaller(State, context);
 
     /// <summary>Checks a call before it reaches its service.</summary>
     /// <param name="request">The message, or null for a stream of messages.</param>
@@ -80,9 +80,9 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     /// <exception cref="RpcException">The call is refused.</exception>
     public void Check(object? request, ServerCallContext context)
     {
-        var rule = RuleOf(request, context.Method);
+        var rule = GetRule(request, context.Method);
         if (admin is not null) CheckAddress(rule, admin.IsUsedBy(context.GetHttpContext().Connection));
-        if (rule is Rule.Data or Rule.OfService or Rule.MemberChange) return;
+        if (rule is Rule.Data or Rule.CheckedByService or Rule.MemberChange) return;
         var auth = State;
         switch (rule)
         {
@@ -91,10 +91,10 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
                 CheckAdministration(auth, context);
                 break;
             case Rule.Root:
-                ThrowIf(AccessRules.CheckRoot(auth, CallerOf(auth, context)));
+                ThrowIf(AccessRules.CheckRoot(auth, GetCaller(auth, context)));
                 break;
             case Rule.AnyUser:
-                ThrowIf(AccessRules.CheckUser(auth, CallerOf(auth, context)));
+                ThrowIf(AccessRules.CheckUser(auth, GetCaller(auth, context)));
                 break;
         }
     }
@@ -123,7 +123,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     public Refusal? CheckRead(ServerCallContext context, KeyInterval keys)
     {
         var auth = State;
-        return AccessRules.CheckKeys(auth, CallerOf(auth, context), KeyAccess.Read, keys);
+        return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
     }
 
     public static void ThrowIf(Refusal? refusal)
@@ -131,15 +131,15 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         if (refusal is not null) throw refusal.ToException();
     }
 
-    private static Rule RuleOf(object? request, string method)
+    private static Rule GetRule(object? request, string method)
     {
         s_services.TryGetValue(method.AsSpan(0, Math.Max(0, method.LastIndexOf('/'))), out var rule);
         return rule == Rule.Data ? rule : request switch
         {
             StatusRequest or OverviewRequest or AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } => Rule.AnyUser,
             HashRequest or HashKVRequest or DefragmentRequest => Rule.Root,
-            MemberListRequest or AuthenticateRequest or AuthStatusRequest => Rule.OfService,
-            AuthUserGetRequest or AuthUserListRequest or AuthRoleGetRequest or AuthRoleListRequest => Rule.OfService,
+            MemberListRequest or AuthenticateRequest or AuthStatusRequest => Rule.CheckedByService,
+            AuthUserGetRequest or AuthUserListRequest or AuthRoleGetRequest or AuthRoleListRequest => Rule.CheckedByService,
             _ => rule,
         };
     }
@@ -147,12 +147,12 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     private static void CheckAddress(Rule rule, bool isAdmin)
     {
         if (isAdmin && rule == Rule.Data)
-            throw Refused("this address serves only administrative calls and metrics. Use the client address");
+            throw PermissionDenied("this address serves only administrative calls and metrics. Use the client address");
         if (!isAdmin && rule is Rule.Administration or Rule.MemberChange)
-            throw Refused("this node serves administrative calls at another address: see server.admin-address in its configuration");
+            throw PermissionDenied("this node serves administrative calls at another address: see server.admin-address in its configuration");
     }
 
-    private static RpcException Refused(string reason) => new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
+    private static RpcException PermissionDenied(string reason) => new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
 
     /// <summary>If the node listens only on an external address, a local client connects from that same address.</summary>
     private static bool IsLocal(ConnectionInfo connection) =>
@@ -180,32 +180,32 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
 
     private void CheckAdministration(AuthState auth, ServerCallContext context)
     {
-        if (auth.IsEnabled) ThrowIf(AccessRules.CheckRoot(auth, CallerOf(auth, context)));
+        if (auth.IsEnabled) ThrowIf(AccessRules.CheckRoot(auth, GetCaller(auth, context)));
         else if (context.GetHttpContext() is var http && (!IsLocal(http.Connection) || IsForwarded(http.Request.Headers)))
-            throw Refused(
+            throw PermissionDenied(
                 "while there are no users, administrative calls work only on the node's own machine. "
                 + "Run the command there, with only this node in --endpoints, or enable authentication");
     }
 
-    private Caller CallerOf(AuthState auth, ServerCallContext context)
+    private Caller GetCaller(AuthState auth, ServerCallContext context)
     {
         if (!auth.IsEnabled) return default;
 
         // The headers are read from HTTP, because gRPC's collection throws if any header has a name that is not valid in gRPC.
         var http = context.GetHttpContext();
-        if (FindToken(http.Request.Headers) is not { } token) return CallerOf(auth, http.Features.Get<CertificateUser>(), http.Connection);
+        if (FindToken(http.Request.Headers) is not { } token) return GetCaller(auth, http.Features.Get<CertificateUser>(), http.Connection);
         if (token.StartsWith(Bearer, StringComparison.Ordinal)) token = token[Bearer.Length..];
         if (Tokens.Find(auth, token) is { } caller) return caller;
-        if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name)) _unknown.Add(name, "token", http.Connection);
+        if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name)) _unknownUsers.Add(name, "token", http.Connection);
         throw AuthRefusal.BadToken.ToException();
     }
 
     /// <summary>The user in the client's certificate. As in etcd, a token takes precedence.</summary>
-    private Caller CallerOf(AuthState auth, CertificateUser? certificate, ConnectionInfo connection)
+    private Caller GetCaller(AuthState auth, CertificateUser? certificate, ConnectionInfo connection)
     {
         if (certificate is null) return default;
-        if (auth.Users.TryGetValue(certificate.Name, out var user)) return Caller.Of(user);
-        _unknown.Add(certificate.Name, "certificate", connection);
+        if (auth.Users.TryGetValue(certificate.Name, out var user)) return Caller.ForUser(user);
+        _unknownUsers.Add(certificate.Name, "certificate", connection);
         throw AuthRefusal.Denied.ToException();
     }
 }

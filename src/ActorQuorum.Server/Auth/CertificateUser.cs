@@ -8,7 +8,7 @@ internal sealed record CertificateUser(string Name)
     private const string CommonName = "2.5.4.3";
 
     /// <summary>Returns the user of a valid certificate, or null if it has no common name.</summary>
-    public static CertificateUser? Of(X509Certificate2 certificate)
+    public static CertificateUser? FromCertificate(X509Certificate2 certificate)
     {
         // GetNameInfo would return another part of the subject if there is no common name.
         var name = certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false)

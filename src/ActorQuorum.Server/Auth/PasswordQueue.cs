@@ -11,7 +11,7 @@ internal sealed class PasswordQueue : IDisposable
     /// <summary>The maximum number of callers, including those whose password is being hashed.</summary>
     public const int Limit = 32;
 
-    private readonly SemaphoreSlim _free = new(Math.Max(1, Environment.ProcessorCount / 2));
+    private readonly SemaphoreSlim _slots = new(Math.Max(1, Environment.ProcessorCount / 2));
     private int _count;
 
     /// <summary>Waits until a processor is free, and runs <paramref name="work"/> on the thread pool.</summary>
@@ -21,14 +21,14 @@ internal sealed class PasswordQueue : IDisposable
         try
         {
             if (Interlocked.Increment(ref _count) > Limit) throw ErrorTable.TooManyRequests.ToException();
-            await _free.WaitAsync(cancellationToken);
+            await _slots.WaitAsync(cancellationToken);
             try
             {
                 return await Task.Run(work, CancellationToken.None);
             }
             finally
             {
-                _free.Release();
+                _slots.Release();
             }
         }
         finally
@@ -37,5 +37,5 @@ internal sealed class PasswordQueue : IDisposable
         }
     }
 
-    public void Dispose() => _free.Dispose();
+    public void Dispose() => _slots.Dispose();
 }

@@ -7,7 +7,7 @@ namespace ActorQuorum.Server.Dashboard;
 /// <summary>Builds the cluster overview from the latest surveys.</summary>
 internal sealed class ClusterObserver
 {
-    private const double SlowestShare = 0.99;
+    private const double P99 = 0.99;
 
     private readonly Dictionary<MemberId, ObservedMember> _members = [];
     private TimeSpan? _leaderlessSince;
@@ -26,10 +26,10 @@ internal sealed class ClusterObserver
         _members.Clear();
         foreach (var member in members) _members.Add(member.Info.Id, member);
         _leaderlessSince = status.Leader.IsNone ? _leaderlessSince ?? now : null;
-        return OverviewOf(status, members, new(members, status.Self.Id, now - _leaderlessSince, survey.Alarms, NameOf));
+        return CreateOverview(status, members, new(members, status.Self.Id, now - _leaderlessSince, survey.Alarms, GetName));
     }
 
-    private ClusterOverview OverviewOf(NodeStatus status, List<ObservedMember> members, HealthReport report)
+    private ClusterOverview CreateOverview(NodeStatus status, List<ObservedMember> members, HealthReport report)
     {
         var commitIndex = members.Max(member => member.Summary?.CommitIndex) ?? 0;
         var overview = new ClusterOverview
@@ -41,20 +41,20 @@ internal sealed class ClusterObserver
             Node = status.Self.Id.Value,
             Leader = status.Leader.Value,
             Term = status.Term,
-            Members = { members.Select(member => OverviewOf(member, commitIndex)) },
-            Elections = { ElectionTimeline.Of(members, NameOf) },
+            Members = { members.Select(member => CreateOverview(member, commitIndex)) },
+            Elections = { ElectionTimeline.Merge(members, GetName) },
             Revision = status.Revision,
         };
         if (!status.Leader.IsNone && overview.Elections.FirstOrDefault(election => election.Term == status.Term) is { } election)
             overview.LedMs = election.AgeMs;
         if (members.Any(member => member.RequestRate is not null))
             overview.RequestsPerSecond = members.Sum(member => member.RequestRate ?? 0);
-        if (members.Find(member => member.Info.Id == status.Leader) is { } leader && Slowest(leader.Writes) is { } milliseconds)
+        if (members.Find(member => member.Info.Id == status.Leader) is { } leader && GetP99Milliseconds(leader.Writes) is { } milliseconds)
             overview.WriteP99Ms = milliseconds;
         return overview;
     }
 
-    private static MemberOverview OverviewOf(ObservedMember member, long commitIndex)
+    private static MemberOverview CreateOverview(ObservedMember member, long commitIndex)
     {
         var info = member.Info;
         var overview = new MemberOverview
@@ -74,11 +74,11 @@ internal sealed class ClusterObserver
         overview.StateSizeBytes = summary.StateSizeBytes;
         overview.StateQuotaBytes = summary.StateQuotaBytes;
         if (summary.FreeBytes is { } free) overview.FreeBytes = free;
-        if (Slowest(member.Flushes) is { } milliseconds) overview.FlushP99Ms = milliseconds;
+        if (GetP99Milliseconds(member.Flushes) is { } milliseconds) overview.FlushP99Ms = milliseconds;
         return overview;
     }
 
-    private static double? Slowest(IReadOnlyList<long> durations) => DurationBuckets.Quantile(durations, SlowestShare) * 1000;
+    private static double? GetP99Milliseconds(IReadOnlyList<long> durations) => DurationBuckets.Quantile(durations, P99) * 1000;
 
-    private string NameOf(MemberId id) => _members.GetValueOrDefault(id)?.Info.Name is { Length: > 0 } name ? name : id.ToString();
+    private string GetName(MemberId id) => _members.GetValueOrDefault(id)?.Info.Name is { Length: > 0 } name ? name : id.ToString();
 }

@@ -8,20 +8,20 @@ namespace ActorQuorum.Server.Dashboard;
 internal sealed class HealthReport
 {
     /// <summary>Longer than elections take, even on a busy machine.</summary>
-    private static readonly TimeSpan s_electionPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_electionGracePeriod = TimeSpan.FromSeconds(5);
 
-    private const double FullShare = 0.9;
+    private const double QuotaWarningRatio = 0.9;
     private const long LowDiskBytes = 512L << 20;
 
     private readonly IReadOnlyList<ObservedMember> _members;
-    private readonly Func<MemberId, string> _nameOf;
+    private readonly Func<MemberId, string> _getName;
     private readonly List<Notice> _notices = [];
 
     /// <summary><paramref name="leaderless"/> is how long this node has been without a leader, or null if it has one.</summary>
     public HealthReport(
-        IReadOnlyList<ObservedMember> members, MemberId self, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> nameOf)
+        IReadOnlyList<ObservedMember> members, MemberId self, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> getName)
     {
-        (_members, _nameOf) = (members, nameOf);
+        (_members, _getName) = (members, getName);
         if (members.All(member => member.Info.Id != self))
         {
             (Health, Headline, Explanation) =
@@ -29,10 +29,10 @@ internal sealed class HealthReport
             return;
         }
 
-        foreach (var alarm in alarms.Activated) Add(alarm, isOfClient: true);
-        foreach (var alarm in alarms.Raised) Add(alarm, isOfClient: false);
-        AddMembers();
-        AddSpace();
+        foreach (var alarm in alarms.Activated) Add(alarm, isActivatedByClient: true);
+        foreach (var alarm in alarms.Raised) Add(alarm, isActivatedByClient: false);
+        CheckMembers();
+        CheckSpace();
         (Health, Headline, Explanation) = leaderless is { } time ? WithoutLeader(time) : WithLeader();
         _notices.Sort((one, other) => other.Severity.CompareTo(one.Severity));
     }
@@ -49,9 +49,9 @@ internal sealed class HealthReport
 
     private int Voters => _members.Count(member => !member.Info.IsLearner);
 
-    private int Needed => (Voters / 2) + 1;
+    private int QuorumSize => (Voters / 2) + 1;
 
-    private int Ready => _members.Count(member => member.IsReadyVoter);
+    private int ReadyVoters => _members.Count(member => member.IsReadyVoter);
 
     private (Health, string, string) WithLeader()
     {
@@ -62,7 +62,7 @@ internal sealed class HealthReport
             Health.Impaired => "Working, but needs attention",
             _ => "Clients are refused",
         };
-        var spare = Ready - Needed;
+        var spare = ReadyVoters - QuorumSize;
         return (worst, headline, spare switch
         {
             > 1 => $"The cluster keeps working if {spare} more members fail.",
@@ -82,26 +82,26 @@ internal sealed class HealthReport
                 : (Health.Impaired, "Starting", "The members are founding the cluster.");
         }
 
-        if (Ready < Needed)
+        if (ReadyVoters < QuorumSize)
         {
             Add(
                 Health.Impaired, "Are the missing members lost for good?",
                 "If so, use aq recover to create a new cluster from a surviving node (docs/guides/replace-a-lost-member.md).");
             return (Health.Bad, "No quorum",
-                $"{Ready} of {Voters} voting members can be reached from here, and {Needed} are needed. Clients cannot write.");
+                $"{ReadyVoters} of {Voters} voting members can be reached from here, and {QuorumSize} are needed. Clients cannot write.");
         }
 
-        return time < s_electionPatience
+        return time < s_electionGracePeriod
             ? (Health.Impaired, "Electing a leader", "Requests wait until there is one. This takes about a second.")
             : (Health.Bad, "No leader",
                 $"A majority is connected, but has not elected a leader for {time.TotalSeconds:0} s. Check the members' logs.");
     }
 
-    private void AddMembers()
+    private void CheckMembers()
     {
         foreach (var member in _members)
         {
-            var (name, peer) = (_nameOf(member.Info.Id), member.Info.PeerAddress);
+            var (name, peer) = (_getName(member.Info.Id), member.Info.PeerAddress);
             if (member.Summary is { CanVote: false } && !member.Info.IsLearner)
                 Add(
                     Health.Impaired, $"{name} has a new data directory and cannot vote yet.",
@@ -119,27 +119,27 @@ internal sealed class HealthReport
             Add(Health.Good, $"The members run different versions: {string.Join(", ", versions)}.", "Update the remaining ones soon.");
     }
 
-    private void AddSpace()
+    private void CheckSpace()
     {
         foreach (var member in _members)
         {
             if (member.Summary is not { } summary) continue;
-            var name = _nameOf(member.Info.Id);
+            var name = _getName(member.Info.Id);
             if (summary.FreeBytes < LowDiskBytes)
                 Add(
                     Health.Impaired, $"The disk of {name} has only {summary.FreeBytes >> 20} MiB left.",
                     "Free some space before the cluster starts refusing writes.");
-            if (summary.StateSizeBytes > summary.StateQuotaBytes * FullShare)
+            if (summary.StateSizeBytes > summary.StateQuotaBytes * QuotaWarningRatio)
                 Add(
                     Health.Impaired, $"The store of {name} has nearly reached its quota.",
                     "Delete keys, or raise storage.quota on all members.");
         }
     }
 
-    private void Add(ActiveAlarm alarm, bool isOfClient)
+    private void Add(ActiveAlarm alarm, bool isActivatedByClient)
     {
-        var name = alarm.MemberId == 0 ? "" : _nameOf(new(alarm.MemberId));
-        if (isOfClient)
+        var name = alarm.MemberId == 0 ? "" : _getName(new(alarm.MemberId));
+        if (isActivatedByClient)
             Add(
                 Health.Bad, $"A client has activated the alarm {alarm.Type.ToString().ToUpperInvariant()}. Writes are refused.",
                 "Find out why. Then clear it with: etcdctl alarm disarm");

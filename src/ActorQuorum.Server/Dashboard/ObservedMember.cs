@@ -8,10 +8,10 @@ internal sealed class ObservedMember
     /// <summary>Long enough for a busy member that misses one or two requests.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
 
-    private const int MostSummaries = 6;
+    private const int MaxSummaries = 6;
 
     private readonly Queue<NodeSummary> _summaries = new();
-    private TimeSpan? _heard;
+    private TimeSpan? _lastResponseAt;
     private bool _isConnected;
 
     public required MemberInfo Info { get; set; }
@@ -39,10 +39,10 @@ internal sealed class ObservedMember
         : null;
 
     /// <summary>A histogram of recent flush durations, or of all flushes since startup if none are recent.</summary>
-    public IReadOnlyList<long> Flushes => Latest(summary => summary.FlushDurations);
+    public IReadOnlyList<long> Flushes => GetRecentCounts(summary => summary.FlushDurations);
 
     /// <summary>A histogram of recent write durations. Only the leader records writes.</summary>
-    public IReadOnlyList<long> Writes => Latest(summary => summary.WriteDurations);
+    public IReadOnlyList<long> Writes => GetRecentCounts(summary => summary.WriteDurations);
 
     public void Add(SurveyedMember surveyed, TimeSpan now)
     {
@@ -51,23 +51,23 @@ internal sealed class ObservedMember
         {
             // A restarted member counts from zero again.
             if (summary.Uptime <= Summary?.Uptime) _summaries.Clear();
-            if (_summaries.Count == MostSummaries) _summaries.Dequeue();
+            if (_summaries.Count == MaxSummaries) _summaries.Dequeue();
             _summaries.Enqueue(summary);
-            (Summary, _heard) = (summary, now);
+            (Summary, _lastResponseAt) = (summary, now);
         }
-        else if (!_isConnected || now - _heard > s_timeout)
+        else if (!_isConnected || now - _lastResponseAt > s_timeout)
         {
             Summary = null;
             _summaries.Clear();
         }
 
-        Silence = now - _heard;
+        Silence = now - _lastResponseAt;
     }
 
-    private IReadOnlyList<long> Latest(Func<NodeSummary, IReadOnlyList<long>> countsOf)
+    private IReadOnlyList<long> GetRecentCounts(Func<NodeSummary, IReadOnlyList<long>> getCounts)
     {
         if (Summary is null) return [];
-        var (first, last) = (countsOf(_summaries.Peek()), countsOf(Summary));
+        var (first, last) = (getCounts(_summaries.Peek()), getCounts(Summary));
         long[] latest = [.. last.Zip(first, (after, before) => after - before)];
         return latest.Any(count => count > 0) ? latest : last;
     }

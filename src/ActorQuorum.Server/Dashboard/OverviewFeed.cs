@@ -10,8 +10,8 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly long _began = time.GetTimestamp();
-    private TaskCompletionSource<ClusterOverview> _next = New();
+    private readonly long _startedAt = time.GetTimestamp();
+    private TaskCompletionSource<ClusterOverview> _next = CreateCompletionSource();
     private ClusterOverview? _latest;
     private int _readers;
     private bool _isRunning;
@@ -20,7 +20,7 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
     /// <exception cref="QuorumException">The node has stopped.</exception>
     public async IAsyncEnumerable<ClusterOverview> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (latest, next) = Enter();
+        var (latest, next) = AddReader();
         try
         {
             if (latest is not null) yield return latest;
@@ -37,9 +37,9 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
         }
     }
 
-    private static TaskCompletionSource<ClusterOverview> New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<ClusterOverview> CreateCompletionSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private (ClusterOverview? Latest, Task<ClusterOverview> Next) Enter()
+    private (ClusterOverview? Latest, Task<ClusterOverview> Next) AddReader()
     {
         lock (_gate)
         {
@@ -60,7 +60,7 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
             try
             {
                 var survey = await surveys.SurveyAsync(CancellationToken.None);
-                overview = observer.Observe(node.Status, survey, time.GetElapsedTime(_began));
+                overview = observer.Observe(node.Status, survey, time.GetElapsedTime(_startedAt));
             }
 #pragma warning disable CA1031 // All readers get the exception.
             catch (Exception error)
@@ -79,15 +79,15 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
     {
         lock (_gate)
         {
-            var told = _next;
-            _next = New();
+            var current = _next;
+            _next = CreateCompletionSource();
             _isRunning = _readers > 0;
             _latest = _isRunning ? overview : null;
-            if (overview is not null) told.SetResult(overview);
-            else told.SetException(failure!);
+            if (overview is not null) current.SetResult(overview);
+            else current.SetException(failure!);
 
             // Mark the exception as observed, in case there are no readers.
-            _ = told.Task.Exception;
+            _ = current.Task.Exception;
             return _isRunning;
         }
     }

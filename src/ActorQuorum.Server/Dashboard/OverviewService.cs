@@ -18,7 +18,7 @@ internal sealed class OverviewService(IQuorumNode node, CallAccess access, TimeP
         await foreach (var overview in _feed.ReadAsync(context.CancellationToken))
         {
             // Authentication can be enabled while the stream is open.
-            access.CheckUser(access.CallerOf(context));
+            access.CheckUser(access.GetCaller(context));
             await responseStream.WriteAsync(overview);
         }
     }

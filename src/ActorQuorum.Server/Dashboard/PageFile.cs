@@ -11,10 +11,10 @@ internal sealed class PageFile
     private const string Folder = "Dashboard/Pages/";
 
     // Browsers revalidate the ETag on every request, so they pick up a new release immediately.
-    private const string Caching = "no-cache";
+    private const string CacheControl = "no-cache";
 
     /// <summary>The page runs only its own scripts, and no other site can embed it.</summary>
-    private const string Security = "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; object-src 'none'";
+    private const string ContentSecurityPolicy = "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; object-src 'none'";
 
     private static readonly FrozenDictionary<string, string> s_types = new Dictionary<string, string>
     {
@@ -47,9 +47,9 @@ internal sealed class PageFile
     {
         var (request, response) = (context.Request.Headers, context.Response);
         response.Headers.ETag = _tag;
-        response.Headers.CacheControl = Caching;
+        response.Headers.CacheControl = CacheControl;
         response.Headers.Vary = "Accept-Encoding";
-        response.Headers.ContentSecurityPolicy = Security;
+        response.Headers.ContentSecurityPolicy = ContentSecurityPolicy;
         response.Headers.XContentTypeOptions = "nosniff";
         if (request.IfNoneMatch.ToString().Contains(_tag, StringComparison.Ordinal))
         {

@@ -14,12 +14,12 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no debug information").ToException();
         }
 
-        return Response(await inspectable.InspectAsync(context.CancellationToken));
+        return ToResponse(await inspectable.InspectAsync(context.CancellationToken));
     }
 
-    private static DumpResponse Response(NodeInspection seen)
+    private static DumpResponse ToResponse(NodeInspection inspection)
     {
-        var status = seen.Status;
+        var status = inspection.Status;
         var response = new DumpResponse
         {
             Header = new Header
@@ -27,48 +27,48 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
                 ClusterId = status.ClusterId, MemberId = status.Self.Id.Value, Revision = status.Revision, RaftTerm = (ulong)status.Term,
             },
             Name = status.Self.Name,
-            Role = NameOf(status.Role),
+            Role = GetName(status.Role),
             Term = status.Term,
-            Vote = seen.Vote.Value,
-            VoteName = NameOf(seen.Vote, status),
+            Vote = inspection.Vote.Value,
+            VoteName = GetName(inspection.Vote, status),
             Leader = status.Leader.Value,
-            LeaderName = NameOf(status.Leader, status),
+            LeaderName = GetName(status.Leader, status),
             Proven = status.CanVote,
-            FirstIndex = seen.FirstIndex,
+            FirstIndex = inspection.FirstIndex,
             LastIndex = status.LastIndex,
-            LastTerm = seen.LastTerm,
+            LastTerm = inspection.LastTerm,
             CommitIndex = status.CommitIndex,
             AppliedIndex = status.AppliedIndex,
-            DurableIndex = seen.DurableIndex,
+            DurableIndex = inspection.DurableIndex,
             LogSizeBytes = status.LogSizeBytes,
         };
-        response.Followers.AddRange(seen.Followers.Select(follower => WireOf(follower, status)));
-        response.Peers.AddRange(seen.Peers.Select(peer => new Peer
+        response.Followers.AddRange(inspection.Followers.Select(follower => ToWire(follower, status)));
+        response.Peers.AddRange(inspection.Peers.Select(peer => new Peer
         {
             Id = peer.Id.Value,
-            Name = NameOf(peer.Id, status),
+            Name = GetName(peer.Id, status),
             Connected = peer.IsConnected,
             QueuedMessages = peer.QueuedMessages,
             QueuedBytes = peer.QueuedBytes,
         }));
         response.Queues.AddRange(
-            seen.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
+            inspection.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
         return response;
     }
 
-    private static Follower WireOf(FollowerProgress follower, NodeStatus status) => new()
+    private static Follower ToWire(FollowerProgress follower, NodeStatus status) => new()
     {
         Id = follower.Id.Value,
-        Name = NameOf(follower.Id, status),
+        Name = GetName(follower.Id, status),
         MatchIndex = follower.MatchIndex,
         NextIndex = follower.NextIndex,
         Probing = follower.IsProbing,
         Proven = follower.CanVote,
-        UnderWay = follower.UnderWay,
+        UnderWay = follower.InFlight,
         SinceHeardMs = (long)follower.SinceHeard.TotalMilliseconds,
     };
 
-    private static string NameOf(Role role) => role switch
+    private static string GetName(Role role) => role switch
     {
         Role.Leader => "leader",
         Role.Candidate => "candidate",
@@ -76,6 +76,6 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
         _ => "follower",
     };
 
-    private static string NameOf(MemberId id, NodeStatus status) =>
+    private static string GetName(MemberId id, NodeStatus status) =>
         id.IsNone ? "" : status.Members.FirstOrDefault(member => member.Id == id)?.Name ?? id.ToString();
 }

@@ -23,10 +23,10 @@ public static class QuorumEndpointRouteBuilderExtensions
     public static IEndpointConventionBuilder MapActorQuorum(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
-        var api = ProgramApi.Of(endpoints.ServiceProvider);
+        var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
         var group = endpoints.MapGroup("");
-        foreach (var path in ProgramApi.ApiPaths) group.Map(path, api.AnswerAsync);
-        foreach (var path in ProgramApi.PagePaths) group.Map(path, api.AnswerAsync).WithOrder(PageOrder);
+        foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync);
+        foreach (var path in HostedApi.PagePaths) group.Map(path, api.HandleAsync).WithOrder(PageOrder);
         return group;
     }
 
@@ -45,7 +45,7 @@ public static class QuorumEndpointRouteBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(path);
-        var api = ProgramApi.Of(endpoints.ServiceProvider);
-        return endpoints.Map(path.TrimEnd('/') + "/{**path}", context => api.AnswerAsync(context, context.GetRouteValue("path") as string));
+        var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
+        return endpoints.Map(path.TrimEnd('/') + "/{**path}", context => api.HandleAsync(context, context.GetRouteValue("path") as string));
     }
 }

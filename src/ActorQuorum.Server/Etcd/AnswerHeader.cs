@@ -15,16 +15,16 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
         WireWriter.NumberFieldSize(ClusterId) + WireWriter.NumberFieldSize(MemberId)
         + WireWriter.NumberFieldSize((ulong)Revision) + WireWriter.NumberFieldSize((ulong)Term);
 
-    public static AnswerHeader Of(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
+    public static AnswerHeader Create(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
 
     public ResponseHeader ToMessage() => new() { ClusterId = ClusterId, MemberId = MemberId, Revision = Revision, RaftTerm = (ulong)Term };
 
     /// <summary>
-    /// Writes the header as the first field of an answer. <paramref name="into"/> must have <see cref="FieldSize"/> bytes.
+    /// Writes the header as the first field of an answer. <paramref name="destination"/> must have <see cref="FieldSize"/> bytes.
     /// </summary>
-    public void WriteField(Span<byte> into)
+    public void WriteField(Span<byte> destination)
     {
-        var writer = new WireWriter(into);
+        var writer = new WireWriter(destination);
         writer.Length(HeaderField, MessageSize);
         writer.Number(1, ClusterId);
         writer.Number(2, MemberId);
@@ -36,7 +36,7 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
 /// <summary>Creates headers for the services that return generated protobuf messages.</summary>
 internal static class AnswerHeaders
 {
-    public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Of(node.Status, revision).ToMessage();
+    public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Create(node.Status, revision).ToMessage();
 
     /// <summary>Uses this node's latest revision, for responses that do not come from the store.</summary>
     public static ResponseHeader Header(this IQuorumNode node) => node.HeaderAt(node.Status.Revision);

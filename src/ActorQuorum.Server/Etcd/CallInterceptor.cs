@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>Authorizes each call, and converts exceptions from the services to etcd's status codes and messages.</summary>
-internal sealed class CallInterceptor(CallAccess access, SlowClients clients, ILogger log) : Interceptor
+internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients, ILogger log) : Interceptor
 {
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
@@ -21,7 +21,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw StatusOf(error, context).ToException();
+            throw ToStatus(error, context).ToException();
         }
     }
 
@@ -37,7 +37,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw StatusOf(error, context).ToException();
+            throw ToStatus(error, context).ToException();
         }
     }
 
@@ -53,11 +53,11 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
         catch (InvalidProtocolBufferException)
         {
-            throw ErrorTable.NotAMessage.ToException();
+            throw ErrorTable.InvalidMessage.ToException();
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw StatusOf(error, context).ToException();
+            throw ToStatus(error, context).ToException();
         }
     }
 
@@ -70,14 +70,14 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
     }
 
-    private Status StatusOf(Exception error, ServerCallContext context)
+    private Status ToStatus(Exception error, ServerCallContext context)
     {
-        if (error is QuorumException refused)
+        if (error is QuorumException quorumError)
         {
             // As in etcd, the Lock and Election services return the store's error message with the code Unknown.
-            return refused.Error == QuorumError.Refused && context.Method.StartsWith("/v3", StringComparison.Ordinal)
-                ? new(StatusCode.Unknown, refused.Message)
-                : ErrorTable.StatusOf(refused.Error);
+            return quorumError.Error == QuorumError.Refused && context.Method.StartsWith("/v3", StringComparison.Ordinal)
+                ? new(StatusCode.Unknown, quorumError.Message)
+                : ErrorTable.ToStatus(quorumError.Error);
         }
 
         if (error is StalledClientException stalled)
@@ -96,6 +96,6 @@ internal sealed class CallInterceptor(CallAccess access, SlowClients clients, IL
         }
 
         log.LogError(error, "{Method} failed with an internal error", context.Method);
-        return ErrorTable.Fault;
+        return ErrorTable.InternalError;
     }
 }

@@ -35,14 +35,14 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)
     {
-        var newcomers = MemberUrls.NewcomersOf(request) ?? throw ErrorTable.BadMember.ToException();
+        var newMembers = MemberUrls.ParseNewMembers(request) ?? throw ErrorTable.BadMember.ToException();
         var members = await ChangeAsync(context, membership => request.IsLearner
-            ? membership.AttachLearnersAsync(newcomers, context.CancellationToken)
-            : membership.AttachAsync(newcomers, cancellationToken: context.CancellationToken));
+            ? membership.AttachLearnersAsync(newMembers, context.CancellationToken)
+            : membership.AttachAsync(newMembers, cancellationToken: context.CancellationToken));
         return new MemberAddResponse
         {
             Header = Header,
-            Member = members.FirstOrDefault(member => member.PeerURLs.Contains("http://" + newcomers[0].PeerAddress)),
+            Member = members.FirstOrDefault(member => member.PeerURLs.Contains("http://" + newMembers[0].PeerAddress)),
             Members = { members },
         };
     }
@@ -56,7 +56,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context)
     {
-        var contact = MemberUrls.ContactOf(request) ?? throw ErrorTable.BadMember.ToException();
+        var contact = MemberUrls.ParseUpdate(request) ?? throw ErrorTable.BadMember.ToException();
         var members = await ChangeAsync(context, membership => membership.UpdateAsync(new(request.ID), contact, context.CancellationToken));
         return new MemberUpdateResponse { Header = Header, Members = { members } };
     }
@@ -73,8 +73,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     private IEnumerable<KeyValues.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
     {
-        var areTls = isTls ?? context.GetHttpContext().Request.IsHttps;
-        return members.Select(member => MemberUrls.ToWire(member, areTls));
+        var useTls = isTls ?? context.GetHttpContext().Request.IsHttps;
+        return members.Select(member => MemberUrls.ToWire(member, useTls));
     }
 
     private async Task<IReadOnlyList<KeyValues.Etcd.Member>> ChangeAsync(

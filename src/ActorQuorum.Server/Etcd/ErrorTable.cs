@@ -28,12 +28,12 @@ internal static class ErrorTable
     public static Status Cancelled => new(StatusCode.Cancelled, "context canceled");
 
     /// <summary>The request cannot be parsed as the method's message type.</summary>
-    public static Status NotAMessage => new(StatusCode.Internal, Refusal.NotAMessage.Error);
+    public static Status InvalidMessage => new(StatusCode.Internal, Refusal.MalformedMessage.Error);
 
     /// <summary>The server has a bug. The client gets no details.</summary>
-    public static Status Fault => new(StatusCode.Internal, "actorquorum: internal error; see the server log for details");
+    public static Status InternalError => new(StatusCode.Internal, "actorquorum: internal error; see the server log for details");
 
-    public static Status StatusOf(QuorumError error) => error switch
+    public static Status ToStatus(QuorumError error) => error switch
     {
         QuorumError.NoLeader or QuorumError.LeaderUnreachable => NoLeader,
         QuorumError.TimedOut => new(StatusCode.Unavailable, "etcdserver: request timed out"),

@@ -16,38 +16,38 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
 
     public override Task<StoreAnswer> Range(byte[] request, ServerCallContext context)
     {
-        ThrowIf(RangeFields.Read(MessageOf(request), out var fields));
+        ThrowIf(RangeFields.Read(GetMessage(request), out var fields));
         return QueryAsync(request, CommandKind.Range, fields.IsSerializable, isShort: fields.Interval.IsSingle, context);
     }
 
     public override Task<StoreAnswer> Put(byte[] request, ServerCallContext context)
     {
-        ThrowIf(PutFields.Read(MessageOf(request), out _));
+        ThrowIf(PutFields.Read(GetMessage(request), out _));
         return ProposeAsync(request, CommandKind.Put, context);
     }
 
     public override Task<StoreAnswer> DeleteRange(byte[] request, ServerCallContext context)
     {
-        ThrowIf(DeleteRangeFields.Read(MessageOf(request), out _));
+        ThrowIf(DeleteRangeFields.Read(GetMessage(request), out _));
         return ProposeAsync(request, CommandKind.DeleteRange, context);
     }
 
     /// <summary>A read-only transaction runs as a query and needs no log entry.</summary>
     public override Task<StoreAnswer> Txn(byte[] request, ServerCallContext context)
     {
-        ThrowIf(TxnFields.Read(MessageOf(request), out var txn));
-        return txn.WritesNothing
+        ThrowIf(TxnFields.Read(GetMessage(request), out var txn));
+        return txn.IsReadOnly
             ? QueryAsync(request, CommandKind.Txn, txn.IsSerializable, isShort: false, context)
             : ProposeAsync(request, CommandKind.Txn, context);
     }
 
     public override Task<StoreAnswer> Compact(byte[] request, ServerCallContext context)
     {
-        ThrowIf(CompactionFields.Read(MessageOf(request), out _));
+        ThrowIf(CompactionFields.Read(GetMessage(request), out _));
         return ProposeAsync(request, CommandKind.Compact, context);
     }
 
-    private static ReadOnlyMemory<byte> MessageOf(byte[] request) => request.AsMemory(Command.PrefixBytes);
+    private static ReadOnlyMemory<byte> GetMessage(byte[] request) => request.AsMemory(Command.PrefixBytes);
 
     private static void ThrowIf(Refusal? refusal)
     {
@@ -61,38 +61,38 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         byte[] request, CommandKind kind, bool isSerializable, bool isShort, ServerCallContext context)
     {
         var consistency = isSerializable ? Consistency.Serializable : Consistency.Linearizable;
-        var caller = access.CallerOf(context);
+        var caller = access.GetCaller(context);
         if (isSerializable) access.CheckUser(caller);
-        var query = Command.Seal(request, kind, caller);
+        var query = Command.AddPrefix(request, kind, caller);
 
         // Only short queries are batched, because a long one would delay the rest of its batch.
-        var result = await (isShort && BatchesOf(context) is { } batched
+        var result = await (isShort && GetBatchedNode(context) is { } batched
             ? batched.QueryInBatchAsync(query, consistency, context.CancellationToken)
             : node.QueryAsync(query, consistency, context.CancellationToken));
-        return Answer(result, context, Refusal.NoMemory);
+        return CreateAnswer(result, context, Refusal.NoMemory);
     }
 
     private async Task<StoreAnswer> ProposeAsync(byte[] request, CommandKind kind, ServerCallContext context)
     {
         // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
-        var command = Command.Seal(request, kind, access.CallerOf(context));
+        var command = Command.AddPrefix(request, kind, access.GetCaller(context));
         if (command.Length > requestLimitBytes)
         {
             throw ErrorTable.TooLarge.ToException();
         }
 
-        var result = await (BatchesOf(context)?.ProposeInBatchAsync(command, context.CancellationToken)
+        var result = await (GetBatchedNode(context)?.ProposeInBatchAsync(command, context.CancellationToken)
             ?? node.ProposeAsync(command, context.CancellationToken));
-        return Answer(result, context, Refusal.AnswerLost);
+        return CreateAnswer(result, context, Refusal.AnswerLost);
     }
 
     /// <summary>Returns null for JSON calls, because converting a response to JSON would delay the rest of the batch.</summary>
-    private IBatchedNode? BatchesOf(ServerCallContext context) => context is GatewayCallContext ? null : _batched;
+    private IBatchedNode? GetBatchedNode(ServerCallContext context) => context is GatewayCallContext ? null : _batched;
 
-    private StoreAnswer Answer(CommandResult result, ServerCallContext context, Refusal refusal)
+    private StoreAnswer CreateAnswer(CommandResult result, ServerCallContext context, Refusal refusal)
     {
         var payload = result.OrThrow().Payload;
-        memory.Hold(payload.Length, context, refusal);
+        memory.Reserve(payload.Length, context, refusal);
         var writtenBytes = payload.Length;
         if (writtenBytes > MemoryBudget.SmallBytes && context is not GatewayCallContext)
         {
@@ -100,6 +100,6 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             context.GetHttpContext().Features.Set(new LongAnswer(payload[writtenBytes..]));
         }
 
-        return new StoreAnswer(AnswerHeader.Of(node.Status, result.Revision), payload, writtenBytes);
+        return new StoreAnswer(AnswerHeader.Create(node.Status, result.Revision), payload, writtenBytes);
     }
 }

@@ -17,12 +17,12 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
     private const int MaxPending = 1024;
 
-    private static readonly WriteOptions s_withMore = new(WriteFlags.BufferHint);
+    private static readonly WriteOptions s_bufferHint = new(WriteFlags.BufferHint);
 
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var id = request.ID == 0 ? QuorumLeases.NewLeaseId() : request.ID;
-        var result = await node.ProposeAsync(LeaseRequests.Grant(id, request.TTL, access.CallerOf(context)), context.CancellationToken);
+        var result = await node.ProposeAsync(LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)), context.CancellationToken);
         var answer = LeaseGrantResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
         return answer;
@@ -30,7 +30,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
-        var result = await node.ProposeAsync(LeaseRequests.Revoke(request.ID, access.CallerOf(context)), context.CancellationToken);
+        var result = await node.ProposeAsync(LeaseRequests.Revoke(request.ID, access.GetCaller(context)), context.CancellationToken);
         return new() { Header = node.HeaderAt(result.OrThrow().Revision) };
     }
 
@@ -42,29 +42,29 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
         ServerCallContext context)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var pending = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(
             new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
-        var reading = ReadAsync(requestStream, pending.Writer, context, ending.Token);
+        var reading = ReadAsync(requestStream, pending.Writer, context, cancellation.Token);
         try
         {
-            await foreach (var answer in pending.Reader.ReadAllAsync(ending.Token))
+            await foreach (var answer in pending.Reader.ReadAllAsync(cancellation.Token))
             {
                 var response = await answer;
-                responseStream.WriteOptions = pending.Reader.TryPeek(out var next) && next.IsCompleted ? s_withMore : null;
+                responseStream.WriteOptions = pending.Reader.TryPeek(out var next) && next.IsCompleted ? s_bufferHint : null;
                 await responseStream.WriteAsync(response);
             }
         }
         finally
         {
-            await ending.CancelAsync();
+            await cancellation.CancelAsync();
             await reading;
         }
     }
 
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
-        var caller = access.CallerOf(context);
+        var caller = access.GetCaller(context);
 
         // Check the user here, because the leader does not. Key permissions are needed only if the keys are requested.
         access.CheckUser(caller);
@@ -73,7 +73,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
-        memory.Hold(keys.Payload.Length, context, Refusal.NoMemory);
+        memory.Reserve(keys.Payload.Length, context, Refusal.NoMemory);
         var answer = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
         answer.Header = node.HeaderAt(keys.Revision);
         if (request.Keys) answer.MergeFrom(keys.Payload.Span);
@@ -83,8 +83,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         var result = await node.QueryAsync(
-            LeaseRequests.All(access.CallerOf(context)), Consistency.Linearizable, context.CancellationToken);
-        memory.Hold(result.OrThrow().Payload.Length, context, Refusal.NoMemory);
+            LeaseRequests.All(access.GetCaller(context)), Consistency.Linearizable, context.CancellationToken);
+        memory.Reserve(result.OrThrow().Payload.Length, context, Refusal.NoMemory);
         var answer = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
         return answer;
@@ -98,7 +98,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         {
             while (await requests.MoveNext(cancellationToken))
                 await pending.WriteAsync(
-                    KeepAliveAsync(requests.Current.ID, access.CallerOf(context), cancellationToken), cancellationToken);
+                    KeepAliveAsync(requests.Current.ID, access.GetCaller(context), cancellationToken), cancellationToken);
             pending.Complete();
         }
 #pragma warning disable CA1031 // The reader of the channel gets the exception.

@@ -9,8 +9,8 @@ namespace ActorQuorum.Server.Etcd;
 /// </summary>
 internal static class MemberUrls
 {
-    private const string Plain = "http://";
-    private const string Tls = "https://";
+    private const string HttpPrefix = "http://";
+    private const string HttpsPrefix = "https://";
 
     /// <summary>Names and addresses that are not known yet stay empty, and clients then show the member as unstarted.</summary>
     public static Member ToWire(MemberInfo member, bool isTls)
@@ -18,50 +18,50 @@ internal static class MemberUrls
         var wire = new Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };
         if (member.PeerAddress.Length > 0)
         {
-            wire.PeerURLs.Add(Plain + member.PeerAddress);
+            wire.PeerURLs.Add(HttpPrefix + member.PeerAddress);
         }
 
         if (member.ClientAddress.Length > 0)
         {
-            wire.ClientURLs.Add((isTls ? Tls : Plain) + member.ClientAddress);
+            wire.ClientURLs.Add((isTls ? HttpsPrefix : HttpPrefix) + member.ClientAddress);
         }
 
         return wire;
     }
 
     /// <summary>Returns the members to add, or null if a name or URL is invalid. Each member must have exactly one peer URL.</summary>
-    public static IReadOnlyList<NewMember>? NewcomersOf(MemberAddRequest request)
+    public static IReadOnlyList<NewMember>? ParseNewMembers(MemberAddRequest request)
     {
         if (request.PeerURLs.Count != 1)
         {
             return null;
         }
 
-        NewMember?[] newcomers =
+        NewMember?[] members =
         [
-            Of(request.Name, request.PeerURLs[0], request.ClientURL),
-            .. request.Others.Select(other => Of(other.Name, other.PeerURL, other.ClientURL)),
+            ParseMember(request.Name, request.PeerURLs[0], request.ClientURL),
+            .. request.Others.Select(other => ParseMember(other.Name, other.PeerURL, other.ClientURL)),
         ];
-        return newcomers.All(newcomer => newcomer is { PeerAddress.Length: > 0 }) ? [.. newcomers.OfType<NewMember>()] : null;
+        return members.All(member => member is { PeerAddress.Length: > 0 }) ? [.. members.OfType<NewMember>()] : null;
     }
 
     /// <summary>Returns the new name and addresses of a member, or null if the request is invalid or empty.</summary>
-    public static NewMember? ContactOf(MemberUpdateRequest request) =>
+    public static NewMember? ParseUpdate(MemberUpdateRequest request) =>
         request.PeerURLs is [] or [not ""] && (request.PeerURLs.Count + request.Name.Length + request.ClientURL.Length) > 0
-            ? Of(request.Name, request.PeerURLs.FirstOrDefault(""), request.ClientURL)
+            ? ParseMember(request.Name, request.PeerURLs.FirstOrDefault(""), request.ClientURL)
             : null;
 
-    private static NewMember? Of(string name, string peerUrl, string clientUrl) =>
+    private static NewMember? ParseMember(string name, string peerUrl, string clientUrl) =>
         (name.Length == 0 || MembersReader.ValidateName(name) is null)
-        && AddressOf(peerUrl) is { } peer && AddressOf(clientUrl) is { } client
+        && ParseAddress(peerUrl) is { } peer && ParseAddress(clientUrl) is { } client
             ? new NewMember(name, peer, client)
             : null;
 
     /// <summary>Returns the host:port of a URL, "" for an empty URL, or null if the URL has no port or has a path.</summary>
-    private static string? AddressOf(string url)
+    private static string? ParseAddress(string url)
     {
         if (url.Length == 0) return "";
-        var scheme = url.StartsWith(Tls, StringComparison.Ordinal) ? Tls : Plain;
+        var scheme = url.StartsWith(HttpsPrefix, StringComparison.Ordinal) ? HttpsPrefix : HttpPrefix;
         return url.StartsWith(scheme, StringComparison.Ordinal) && MembersReader.IsHostAndPort(url[scheme.Length..])
             ? url[scheme.Length..]
             : null;

@@ -10,7 +10,7 @@ namespace ActorQuorum.Server.Etcd;
 /// </summary>
 internal static class SnapshotStream
 {
-    private const int PieceBytes = 64 << 10;
+    private const int ChunkBytes = 64 << 10;
 
     /// <summary>
     /// A client that accepts no data for this long is disconnected, because its snapshot occupies disk space on the node. Kestrel's own
@@ -25,32 +25,32 @@ internal static class SnapshotStream
         SnapshotExport export, ResponseHeader header, IAsyncStreamWriter<SnapshotResponse> client, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        using var sent = export;
+        using var ownedExport = export;
         using var stalled = new CancellationTokenSource(s_timeout, time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, export.CutOff, stalled.Token);
-        var piece = new byte[PieceBytes];
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, export.Aborted, stalled.Token);
+        var chunk = new byte[ChunkBytes];
         for (long offset = 0; offset < export.SizeBytes;)
         {
-            var read = export.Read(offset, piece);
+            var read = export.Read(offset, chunk);
             offset += read;
             var response = new SnapshotResponse
             {
                 Header = header,
                 RemainingBytes = (ulong)(export.SizeBytes - offset),
-                Blob = UnsafeByteOperations.UnsafeWrap(piece.AsMemory(0, read)),
+                Blob = UnsafeByteOperations.UnsafeWrap(chunk.AsMemory(0, read)),
             };
             try
             {
                 // Cancel only the wait. Cancelling the write would end the call without a status.
-                await client.WriteAsync(response, CancellationToken.None).WaitAsync(ending.Token);
+                await client.WriteAsync(response, CancellationToken.None).WaitAsync(cancellation.Token);
             }
             catch (OperationCanceledException) when (stalled.IsCancellationRequested)
             {
                 throw new StalledClientException($"it did not read a snapshot of {export.SizeBytes} bytes for {s_timeout.TotalSeconds} s");
             }
-            catch (OperationCanceledException) when (export.CutOff.IsCancellationRequested)
+            catch (OperationCanceledException) when (export.Aborted.IsCancellationRequested)
             {
-                export.ThrowIfCutOff();
+                export.ThrowIfAborted();
                 throw;
             }
 

@@ -47,9 +47,9 @@ internal static class GatewayJson
         }
     }
 
-    public static void Write(IMessage message, Stream into)
+    public static void Write(IMessage message, Stream destination)
     {
-        using var writer = new StreamWriter(into, s_utf8, leaveOpen: true);
+        using var writer = new StreamWriter(destination, s_utf8, leaveOpen: true);
         s_formatter.Format(message, writer);
     }
 }

@@ -47,13 +47,13 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
             await interceptor.ServerStreamingServerHandler(
-                Convert(request, method.RequestMarshaller), new Answers<TRequest, TResponse>(answers, method), context, handler!);
+                Convert(request, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(answers, method), context, handler!);
         });
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
         Add(method, (requests, answers, context) => interceptor.DuplexStreamingServerHandler(
-            new Requests<TRequest>(requests, method.RequestMarshaller), new Answers<TRequest, TResponse>(answers, method),
+            new RequestReader<TRequest>(requests, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(answers, method),
             context, handler!));
 
     private static RpcException MissingRequest() => new(new Status(StatusCode.InvalidArgument, "EOF"));
@@ -86,7 +86,7 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
         return s_descriptors[method.FullName].OutputType.Parser.ParseFrom(bytes.Written);
     }
 
-    private sealed class Requests<T>(IAsyncStreamReader<IMessage> inner, Marshaller<T> marshaller) : IAsyncStreamReader<T>
+    private sealed class RequestReader<T>(IAsyncStreamReader<IMessage> inner, Marshaller<T> marshaller) : IAsyncStreamReader<T>
         where T : class
     {
         public T Current => Convert(inner.Current, marshaller);
@@ -94,7 +94,7 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
         public Task<bool> MoveNext(CancellationToken cancellationToken) => inner.MoveNext(cancellationToken);
     }
 
-    private sealed class Answers<TRequest, TResponse>(IServerStreamWriter<IMessage> inner, Method<TRequest, TResponse> method)
+    private sealed class ResponseWriter<TRequest, TResponse>(IServerStreamWriter<IMessage> inner, Method<TRequest, TResponse> method)
         : IServerStreamWriter<TResponse>
         where TResponse : class
     {

@@ -8,7 +8,7 @@ internal static class GatewayRoutes
     public const string Prefix = "/v3/";
 
     /// <summary>The prefix used before etcd 3.4. etcd 3.4 accepts both prefixes.</summary>
-    public const string OlderPrefix = "/v3beta/";
+    public const string LegacyPrefix = "/v3beta/";
 
     private static readonly FrozenDictionary<string, string> s_routes = new Dictionary<string, string>
     {
@@ -70,7 +70,7 @@ internal static class GatewayRoutes
 
     public static string? Find(string path)
     {
-        var prefix = path.StartsWith(Prefix, StringComparison.Ordinal) ? Prefix : OlderPrefix;
+        var prefix = path.StartsWith(Prefix, StringComparison.Ordinal) ? Prefix : LegacyPrefix;
         return path.StartsWith(prefix, StringComparison.Ordinal) ? s_routes.GetValueOrDefault(path[prefix.Length..]) : null;
     }
 }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Server.Gateway;
 
 /// <summary>etcd's JSON gateway. Each path maps to a gRPC method. The body contains one request, or several for a stream.</summary>
 internal sealed class JsonGateway(
-    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClients clients,
+    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClientGuard clients,
     ServerInstruments instruments, TimeProvider time)
 {
     // Base64 adds a third. The remaining margin is for field names, white space and unknown fields.
@@ -25,13 +25,13 @@ internal sealed class JsonGateway(
     /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>
     public static bool Owns(string path) =>
         path.StartsWith(GatewayRoutes.Prefix, StringComparison.Ordinal)
-        || path.StartsWith(GatewayRoutes.OlderPrefix, StringComparison.Ordinal);
+        || path.StartsWith(GatewayRoutes.LegacyPrefix, StringComparison.Ordinal);
 
     public async Task AnswerAsync(HttpContext context)
     {
         if (GatewayRoutes.Find(context.Request.Path.Value!) is not { } path || !methods.TryFind(path, out var method))
         {
-            await HttpReply.NotFound(isBelowGateway: true).SendAsync(context);
+            await HttpReply.NotFound(isGatewayPath: true).SendAsync(context);
             return;
         }
 
@@ -41,9 +41,9 @@ internal sealed class JsonGateway(
             return;
         }
 
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         var code = await CallAsync(context, path, method);
-        instruments.Answered(ServerInstruments.Json, path, code, began, method.IsStream);
+        instruments.RecordCall(ServerInstruments.Json, path, code, startedAt, method.IsStream);
     }
 
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method)
@@ -55,7 +55,7 @@ internal sealed class JsonGateway(
             return await FailAsync(context, new Status(StatusCode.InvalidArgument, $"invalid grpc-timeout: {header}"));
         }
 
-        if (leader.IsBrokenBy(context.Request))
+        if (leader.ShouldReject(context.Request))
         {
             return await FailAsync(context, ErrorTable.NoLeader);
         }
@@ -78,17 +78,17 @@ internal sealed class JsonGateway(
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method, TimeSpan timeout)
     {
         await using var supervision = method.IsStream ? leader.Supervise(context) : null;
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        ending.CancelAfter(timeout);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        cancellation.CancelAfter(timeout);
         var deadline = timeout == Timeout.InfiniteTimeSpan ? DateTime.MaxValue : DateTime.UtcNow + timeout;
-        var call = new GatewayCallContext(context, path, deadline, ending.Token);
+        var call = new GatewayCallContext(context, path, deadline, cancellation.Token);
         return method.IsStream ? await StreamAsync(context, method, call) : await CallAsync(context, method, call);
     }
 
     private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
     {
         var (code, reply) = await AnswerAsync(context, method, call);
-        reply.WriteHead(context.Response);
+        reply.WriteHeaders(context.Response);
         await clients.WriteAsync(context, reply.Body);
         return code;
     }
@@ -102,15 +102,15 @@ internal sealed class JsonGateway(
             await method.CallAsync(exchange, exchange, call);
             return (StatusCode.OK, exchange.Reply);
         }
-        catch (RpcException refused)
+        catch (RpcException error)
         {
-            return (refused.StatusCode, HttpReply.Failure(refused.Status));
+            return (error.StatusCode, HttpReply.Failure(error.Status));
         }
-        catch (BadHttpRequestException bad)
+        catch (BadHttpRequestException badRequest)
         {
             // The body arrived too slowly or was truncated.
-            var reply = HttpReply.Failure(new Status(StatusCode.Cancelled, $"actorquorum: {bad.Message}"));
-            return (StatusCode.Cancelled, reply with { HttpStatus = bad.StatusCode });
+            var reply = HttpReply.Failure(new Status(StatusCode.Cancelled, $"actorquorum: {badRequest.Message}"));
+            return (StatusCode.Cancelled, reply with { HttpStatus = badRequest.StatusCode });
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
@@ -126,17 +126,17 @@ internal sealed class JsonGateway(
             rate.MinDataRate = null;
         }
 
-        var answers = new GatewayAnswers(context.Response, clients);
+        var answers = new GatewayResponseWriter(context.Response, clients);
         try
         {
-            using var requests = new GatewayRequests(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget);
+            using var requests = new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget);
             await method.CallAsync(requests, answers, call);
             return StatusCode.OK;
         }
-        catch (RpcException ended)
+        catch (RpcException error)
         {
-            await answers.WriteErrorAsync(ended.Status);
-            return ended.StatusCode;
+            await answers.WriteErrorAsync(error.Status);
+            return error.StatusCode;
         }
     }
 
@@ -156,7 +156,7 @@ internal sealed class JsonGateway(
                 .ToException();
     }
 
-    private static HttpReply ReplyOf(IMessage answer)
+    private static HttpReply ToReply(IMessage answer)
     {
         var json = new MemoryStream();
         GatewayJson.Write(answer, json);
@@ -188,7 +188,7 @@ internal sealed class JsonGateway(
 
         public Task WriteAsync(IMessage message)
         {
-            Reply = ReplyOf(message);
+            Reply = ToReply(message);
             return Task.CompletedTask;
         }
     }

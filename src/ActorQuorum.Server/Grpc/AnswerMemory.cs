@@ -18,7 +18,7 @@ internal sealed class AnswerMemory(MemoryBudget budget)
     /// read the response.
     /// </summary>
     /// <exception cref="RpcException">The answer is too large for JSON, or there is not enough memory.</exception>
-    public void Hold(int sizeBytes, ServerCallContext context, Refusal refusal)
+    public void Reserve(int sizeBytes, ServerCallContext context, Refusal refusal)
     {
         if (sizeBytes <= MemoryBudget.SmallBytes) return;
         var isJson = context is GatewayCallContext;
@@ -27,14 +27,14 @@ internal sealed class AnswerMemory(MemoryBudget budget)
                 StatusCode.ResourceExhausted,
                 $"actorquorum: the answer of {sizeBytes} bytes exceeds the JSON limit of {JsonLimitBytes} bytes; set a limit, or use gRPC")
                 .ToException();
-        var held = new Held(budget, isJson ? (long)sizeBytes * JsonCopies : sizeBytes);
-        if (!budget.TryTake(held.SizeBytes)) throw refusal.ToException();
+        var reservation = new Reservation(budget, isJson ? (long)sizeBytes * JsonCopies : sizeBytes);
+        if (!budget.TryTake(reservation.SizeBytes)) throw refusal.ToException();
         var http = context.GetHttpContext();
-        http.Response.RegisterForDispose(held);
+        http.Response.RegisterForDispose(reservation);
         http.Features.Set(new LongAnswer(default));
     }
 
-    private sealed class Held(MemoryBudget budget, long sizeBytes) : IDisposable
+    private sealed class Reservation(MemoryBudget budget, long sizeBytes) : IDisposable
     {
         public long SizeBytes => sizeBytes;
 

@@ -14,23 +14,23 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether the request must fail because there is no leader.</summary>
-    public bool IsBrokenBy(HttpRequest request) => node.Status.Leader.IsNone && IsIn(request);
+    public bool ShouldReject(HttpRequest request) => node.Status.Leader.IsNone && RequiresLeader(request);
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
     /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>
-    public IAsyncDisposable? Supervise(HttpContext stream) => IsIn(stream.Request) ? new Supervision(node, time, stream) : null;
+    public IAsyncDisposable? Supervise(HttpContext stream) => RequiresLeader(stream.Request) ? new Supervision(node, time, stream) : null;
 
     /// <summary>Whether a stream was cancelled because there is no leader.</summary>
     public static bool IsLost(HttpContext stream) => stream.Features.Get<Supervision>() is { IsLeaderLost: true };
 
-    private static bool IsIn(HttpRequest request) => request.Headers.ContainsKey(Header) || request.Headers.ContainsKey(GatewayHeader);
+    private static bool RequiresLeader(HttpRequest request) => request.Headers.ContainsKey(Header) || request.Headers.ContainsKey(GatewayHeader);
 
     private sealed class Supervision : IAsyncDisposable
     {
         private readonly IQuorumNode _node;
         private readonly HttpContext _stream;
         private readonly CancellationToken _aborted;
-        private readonly CancellationTokenSource _ending;
+        private readonly CancellationTokenSource _cancellation;
         private readonly ITimer _timer;
         private int _checksWithoutLeader;
 
@@ -39,8 +39,8 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
             _node = node;
             _stream = stream;
             _aborted = stream.RequestAborted;
-            _ending = CancellationTokenSource.CreateLinkedTokenSource(_aborted);
-            stream.RequestAborted = _ending.Token;
+            _cancellation = CancellationTokenSource.CreateLinkedTokenSource(_aborted);
+            stream.RequestAborted = _cancellation.Token;
             stream.Features.Set(this);
             _timer = time.CreateTimer(static self => ((Supervision)self!).Check(), this, s_period, Timeout.InfiniteTimeSpan);
         }
@@ -51,7 +51,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
         {
             await _timer.DisposeAsync();
             _stream.RequestAborted = _aborted;
-            _ending.Dispose();
+            _cancellation.Dispose();
         }
 
         private void Check()
@@ -59,7 +59,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
             _checksWithoutLeader = _node.Status.Leader.IsNone ? _checksWithoutLeader + 1 : 0;
             if (IsLeaderLost)
             {
-                _ending.Cancel();
+                _cancellation.Cancel();
             }
             else
             {

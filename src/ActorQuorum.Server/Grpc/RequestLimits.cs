@@ -18,14 +18,14 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     private const int FrameHeaderBytes = 5;
 
     // gRPC's own text.
-    private static readonly Status s_tooMuch = new(StatusCode.Internal, "Additional data after the message received.");
+    private static readonly Status s_trailingData = new(StatusCode.Internal, "Additional data after the message received.");
 
     /// <summary>
     /// Reserves memory for the call and its message, and waits for the message without consuming it. The caller must return the
     /// memory to the budget.
     /// </summary>
     /// <returns>The number of bytes reserved, and an error status if the call is rejected.</returns>
-    public async ValueTask<(int TakenBytes, Status Refusal)> EnterAsync(PipeReader body, CancellationToken cancellationToken)
+    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitAsync(PipeReader body, CancellationToken cancellationToken)
     {
         var isExamined = false;
         while (true)
@@ -34,14 +34,14 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
             var bytes = read.Buffer;
             if (bytes.Length >= FrameHeaderBytes)
             {
-                var result = Enter(bytes.Slice(0, FrameHeaderBytes));
+                var result = Admit(bytes.Slice(0, FrameHeaderBytes));
                 var isSmall = result.TakenBytes <= MemoryBudget.CallBytes + MemoryBudget.SmallBytes;
-                var isWhole = bytes.Length >= FrameBytes(result.TakenBytes);
+                var isComplete = bytes.Length >= FrameBytes(result.TakenBytes);
 
                 // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
                 // gRPC waits for the end anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
-                return read.IsCompleted || (isSmall && isWhole) ? result : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
+                return read.IsCompleted || (isSmall && isComplete) ? result : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
             }
 
             isExamined = true;
@@ -60,24 +60,24 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         PipeReader body, int takenBytes, CancellationToken cancellationToken)
     {
         var isReceived = false;
-        using var sender = new SlowSender(time, cancellationToken);
+        using var timeout = new RequestBodyTimeout(time, cancellationToken);
         try
         {
             while (!isReceived)
             {
-                var read = await body.ReadAsync(sender.Token);
+                var read = await body.ReadAsync(timeout.Token);
                 var sizeBytes = read.Buffer.Length;
                 body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-                if (sizeBytes > FrameBytes(takenBytes)) return (0, s_tooMuch);
-                sender.Received(sizeBytes);
+                if (sizeBytes > FrameBytes(takenBytes)) return (0, s_trailingData);
+                timeout.ReportProgress(sizeBytes);
                 isReceived = read.IsCompleted;
             }
 
             return (takenBytes, Status.DefaultSuccess);
         }
-        catch (OperationCanceledException) when (sender.IsTooSlow)
+        catch (OperationCanceledException) when (timeout.HasExpired)
         {
-            return (0, SlowSender.Refusal);
+            return (0, RequestBodyTimeout.Refusal);
         }
         finally
         {
@@ -85,7 +85,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         }
     }
 
-    private (int TakenBytes, Status Refusal) Enter(ReadOnlySequence<byte> frameHeader)
+    private (int TakenBytes, Status Refusal) Admit(ReadOnlySequence<byte> frameHeader)
     {
         Span<byte> header = stackalloc byte[FrameHeaderBytes];
         frameHeader.CopyTo(header);

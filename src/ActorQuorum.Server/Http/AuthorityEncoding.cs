@@ -13,12 +13,12 @@ internal sealed class AuthorityEncoding : Encoding
     private static ReadOnlySpan<byte> EndOfScheme => "://"u8;
 
     /// <summary>Returns null to use Kestrel's default encoding.</summary>
-    public static Encoding? Of(string header) => header == ":authority" ? s_instance : null;
+    public static Encoding? ForHeader(string header) => header == ":authority" ? s_instance : null;
 
-    public override int GetCharCount(byte[] bytes, int index, int count) => HostOf(bytes.AsSpan(index, count)).Length;
+    public override int GetCharCount(byte[] bytes, int index, int count) => StripScheme(bytes.AsSpan(index, count)).Length;
 
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex) =>
-        Latin1.GetChars(HostOf(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
+        Latin1.GetChars(StripScheme(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
 
     public override int GetMaxCharCount(int byteCount) => byteCount;
 
@@ -29,6 +29,6 @@ internal sealed class AuthorityEncoding : Encoding
 
     public override int GetMaxByteCount(int charCount) => Latin1.GetMaxByteCount(charCount);
 
-    private static ReadOnlySpan<byte> HostOf(ReadOnlySpan<byte> authority) =>
+    private static ReadOnlySpan<byte> StripScheme(ReadOnlySpan<byte> authority) =>
         authority.IndexOf(EndOfScheme) is >= 0 and var end ? authority[(end + EndOfScheme.Length)..] : authority;
 }

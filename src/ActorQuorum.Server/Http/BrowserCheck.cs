@@ -18,24 +18,24 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
         ["localhost", Environment.MachineName, Dns.GetHostName(), new HostString(server.AdminAddress ?? "").Host];
 
     /// <summary>Returns the error for a refused request, or null.</summary>
-    public Status? Refusal(HttpRequest request)
+    public Status? Validate(HttpRequest request)
     {
         // TLS prevents DNS rebinding, because the client checks the host name against the node's certificate. This does not apply if
         // IsHttps was only set from a proxy's X-Forwarded-Proto header.
         var isTls = request.IsHttps && !request.Headers.ContainsKey("X-Original-Proto");
         if (!isTls && !IsOwnName(request.Host.Host))
         {
-            return Refused(
+            return PermissionDenied(
                 $"this node does not know the host name '{request.Host.Host}'. "
                 + "Use an IP address, or add the name to server.allowed-hosts");
         }
 
         return request.Headers.Origin is [{ } origin, ..] && !IsOwnOrigin(origin, request.Host)
-            ? Refused($"web pages from '{origin}' cannot use this node. To allow them, add their host name to server.allowed-hosts")
+            ? PermissionDenied($"web pages from '{origin}' cannot use this node. To allow them, add their host name to server.allowed-hosts")
             : null;
     }
 
-    private static Status Refused(string problem) =>
+    private static Status PermissionDenied(string problem) =>
         new(StatusCode.PermissionDenied, $"actorquorum: {problem} in the node's configuration.");
 
     /// <summary>IP addresses are always accepted, because DNS rebinding requires a host name.</summary>

@@ -20,10 +20,10 @@ internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContex
         }
 
         // Reuse the context from the previous request.
-        if (container.HostContext is DefaultHttpContext used)
+        if (container.HostContext is DefaultHttpContext cached)
         {
-            used.Initialize(contextFeatures);
-            return used;
+            cached.Initialize(contextFeatures);
+            return cached;
         }
 
         return container.HostContext = new DefaultHttpContext(contextFeatures);
@@ -31,5 +31,5 @@ internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContex
 
     public void DisposeContext(HttpContext context, Exception? exception) => ((DefaultHttpContext)context).Uninitialize();
 
-    public Task ProcessRequestAsync(HttpContext context) => api.AnswerAsync(context);
+    public Task ProcessRequestAsync(HttpContext context) => api.HandleAsync(context);
 }

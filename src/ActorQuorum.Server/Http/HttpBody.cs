@@ -22,20 +22,20 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
 
     public async ValueTask<Status> ReadAsync(PipeReader reader, long? declaredBytes, CancellationToken cancellationToken)
     {
-        if (MakeRoom(declaredBytes ?? 0) is { StatusCode: not StatusCode.OK } refused)
+        if (EnsureCapacity(declaredBytes ?? 0) is { StatusCode: not StatusCode.OK } error)
         {
-            return refused;
+            return error;
         }
 
         // A small body needs no timeout, because its memory counts as part of the call itself.
-        using var sender = declaredBytes <= SmallBytes ? null : new SlowSender(time, cancellationToken);
+        using var timeout = declaredBytes <= SmallBytes ? null : new RequestBodyTimeout(time, cancellationToken);
         try
         {
-            return await ReadAsync(reader, sender, cancellationToken);
+            return await ReadAsync(reader, timeout, cancellationToken);
         }
-        catch (OperationCanceledException) when (sender is { IsTooSlow: true })
+        catch (OperationCanceledException) when (timeout is { HasExpired: true })
         {
-            return SlowSender.Refusal;
+            return RequestBodyTimeout.Refusal;
         }
     }
 
@@ -45,43 +45,43 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         _takenBytes = 0;
     }
 
-    private async ValueTask<Status> ReadAsync(PipeReader reader, SlowSender? sender, CancellationToken cancellationToken)
+    private async ValueTask<Status> ReadAsync(PipeReader reader, RequestBodyTimeout? timeout, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var result = await reader.ReadAsync(sender?.Token ?? cancellationToken);
-            var piece = result.Buffer;
-            var status = MakeRoom(_filledBytes + piece.Length);
+            var result = await reader.ReadAsync(timeout?.Token ?? cancellationToken);
+            var chunk = result.Buffer;
+            var status = EnsureCapacity(_filledBytes + chunk.Length);
             if (status.StatusCode == StatusCode.OK)
             {
-                piece.CopyTo(_bytes.AsSpan(_filledBytes));
-                _filledBytes += (int)piece.Length;
+                chunk.CopyTo(_bytes.AsSpan(_filledBytes));
+                _filledBytes += (int)chunk.Length;
             }
 
-            reader.AdvanceTo(piece.End);
+            reader.AdvanceTo(chunk.End);
             if (status.StatusCode != StatusCode.OK || result.IsCompleted)
             {
                 return status;
             }
 
-            sender?.Received(_filledBytes);
+            timeout?.ReportProgress(_filledBytes);
         }
     }
 
-    private Status MakeRoom(long wantedBytes)
+    private Status EnsureCapacity(long requiredBytes)
     {
-        if (wantedBytes <= _bytes.Length)
+        if (requiredBytes <= _bytes.Length)
         {
             return Status.DefaultSuccess;
         }
 
-        if (wantedBytes > limitBytes)
+        if (requiredBytes > limitBytes)
         {
             return new Status(
                 StatusCode.ResourceExhausted, $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC");
         }
 
-        var size = (int)Math.Min(limitBytes, Math.Max(wantedBytes, Math.Max(SmallBytes, 2L * _filledBytes)));
+        var size = (int)Math.Min(limitBytes, Math.Max(requiredBytes, Math.Max(SmallBytes, 2L * _filledBytes)));
         if (!budget.TryTake(size - _takenBytes))
         {
             return ErrorTable.TooManyRequests;

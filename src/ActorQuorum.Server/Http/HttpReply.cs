@@ -20,8 +20,8 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
     public string? Allow { get; init; }
 
     /// <summary>The response for an unknown path, with the same text as in etcd.</summary>
-    public static HttpReply NotFound(bool isBelowGateway) =>
-        Text(StatusCodes.Status404NotFound, isBelowGateway ? "Not Found\n" : "404 page not found\n");
+    public static HttpReply NotFound(bool isGatewayPath) =>
+        Text(StatusCodes.Status404NotFound, isGatewayPath ? "Not Found\n" : "404 page not found\n");
 
     public static HttpReply MethodNotAllowed(string? allow) =>
         Text(StatusCodes.Status405MethodNotAllowed, "Method Not Allowed\n") with { Allow = allow };
@@ -45,17 +45,17 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
             writer.WriteEndObject();
         }
 
-        return new HttpReply(HttpStatusOf(status.StatusCode), Json, body.WrittenMemory);
+        return new HttpReply(ToHttpStatus(status.StatusCode), Json, body.WrittenMemory);
     }
 
     /// <summary>For short responses only, because there is no timeout for slow clients.</summary>
     public async Task SendAsync(HttpContext context)
     {
-        WriteHead(context.Response);
+        WriteHeaders(context.Response);
         await context.Response.BodyWriter.WriteAsync(Body, context.RequestAborted);
     }
 
-    public void WriteHead(HttpResponse response)
+    public void WriteHeaders(HttpResponse response)
     {
         response.StatusCode = HttpStatus;
         response.Headers.ContentType = ContentType;
@@ -68,7 +68,7 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
     }
 
     /// <summary>The HTTP status that etcd's gateway sends with a code.</summary>
-    public static int HttpStatusOf(StatusCode code) => code switch
+    public static int ToHttpStatus(StatusCode code) => code switch
     {
         StatusCode.OK => StatusCodes.Status200OK,
         StatusCode.Cancelled => StatusCodes.Status408RequestTimeout,

@@ -34,7 +34,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         var isSerializable = context.Request.Query["serializable"] == "true";
         var excluded = context.Request.Query["exclude"];
         var alarms = await ReadAlarmsAsync(context.RequestAborted);
-        var alarm = alarms.Select(active => NameOf(active.Alarm)).FirstOrDefault(name => !excluded.Contains(name));
+        var alarm = alarms.Select(active => GetName(active.Alarm)).FirstOrDefault(name => !excluded.Contains(name));
         var reason = alarm is not null ? $"ALARM {alarm}"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
             : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, context) is { } error
@@ -81,7 +81,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         ? HttpReply.Text(StatusCodes.Status200OK, "ok\n")
         : HttpReply.Text(StatusCodes.Status503ServiceUnavailable, $"[-]{name} failed: {error}\n");
 
-    private static string NameOf(AlarmType alarm) => alarm.ToString().ToUpperInvariant();
+    private static string GetName(AlarmType alarm) => alarm.ToString().ToUpperInvariant();
 
     /// <summary>Reads a key as a test. Returns the error, or null.</summary>
     private async Task<string?> ReadAsync(Consistency consistency, HttpContext context)
@@ -93,13 +93,13 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
             await node.QueryAsync(ClusterService.Probe, consistency, timeout.Token);
             return null;
         }
-        catch (QuorumException refused)
+        catch (QuorumException error)
         {
-            return ErrorTable.StatusOf(refused.Error).Detail;
+            return ErrorTable.ToStatus(error.Error).Detail;
         }
         catch (OperationCanceledException)
         {
-            return ErrorTable.StatusOf(QuorumError.TimedOut).Detail;
+            return ErrorTable.ToStatus(QuorumError.TimedOut).Detail;
         }
     }
 

@@ -8,9 +8,9 @@ namespace ActorQuorum.Server.Listening;
 /// The second address of a server (<c>server.admin-address</c>). It serves administrative calls and metrics, which the client address then
 /// refuses.
 /// </summary>
-internal sealed class AdminAddress(ListenOptions listening)
+internal sealed class AdminAddress(ListenOptions listenOptions)
 {
-    public IPEndPoint EndPoint => listening.IPEndPoint!;
+    public IPEndPoint EndPoint => listenOptions.IPEndPoint!;
 
     public bool IsUsedBy(ConnectionInfo connection) =>
         connection.LocalPort == EndPoint.Port

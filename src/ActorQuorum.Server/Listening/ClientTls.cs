@@ -13,18 +13,18 @@ internal sealed class ClientTls
     private static readonly List<SslApplicationProtocol> s_protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
 
     private readonly ServerTlsOptions _options;
-    private readonly RefusedConnections _refused;
+    private readonly RefusedConnectionLog _refusalLog;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
-    private readonly ReloadedFiles<Files> _files;
+    private readonly ReloadedFiles<LoadedCertificates> _files;
 
     /// <exception cref="IOException">A file cannot be used.</exception>
-    public ClientTls(ServerTlsOptions options, RefusedConnections refused, ILogger log, TimeProvider time)
+    public ClientTls(ServerTlsOptions options, RefusedConnectionLog refusalLog, ILogger log, TimeProvider time)
     {
-        (_options, _refused, _log, _time) = (options, refused, log, time);
+        (_options, _refusalLog, _log, _time) = (options, refusalLog, log, time);
         string?[] paths = [options.Certificate, options.Key, options.Authority];
         _files = new(paths.OfType<string>(), ReadFiles, OnReload, time);
-        WarnIfExpired(_files.Current.Own.TargetCertificate);
+        WarnIfExpired(_files.Current.Certificate.TargetCertificate);
         if (AllowsPlain) log.LogWarning("clients can still connect without TLS: remove server.tls.allow-plain when all of them use it");
     }
 
@@ -32,22 +32,22 @@ internal sealed class ClientTls
 
     /// <returns>The secured connection, or null if the handshake failed. Failures are logged.</returns>
     /// <exception cref="OperationCanceledException">The client was too slow.</exception>
-    public async Task<TlsConnection?> SecureAsync(ConnectionContext connection, CancellationToken cancellationToken)
+    public async Task<TlsConnection?> HandshakeAsync(ConnectionContext connection, CancellationToken cancellationToken)
     {
         // A handshake takes about a millisecond of CPU time, so do not run it on the accept loop.
         await Task.Yield();
         var stream = new SslStream(new PipeStream(connection.Transport));
-        string? objection = null;
+        string? validationError = null;
         var files = _files.Current;
         var handshake = new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = files.Own,
+            ServerCertificateContext = files.Certificate,
             ApplicationProtocols = s_protocols,
             AllowRenegotiation = false,
             ClientCertificateRequired = _options.ClientCertificates != ClientCertificates.Off,
             CertificateChainPolicy = CertificateFile.CreatePolicy(files.Authorities),
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                (objection = Validate(certificate, chain, errors)) is null,
+                (validationError = Validate(certificate, chain, errors)) is null,
         };
         try
         {
@@ -57,7 +57,7 @@ internal sealed class ClientTls
         catch (Exception cause) when (cause is not OperationCanceledException)
         {
             // Any exception is possible, because a certificate can be malformed in many ways.
-            _refused.Add(connection, objection is null ? "handshake" : "certificate", objection ?? Explain(cause));
+            _refusalLog.Add(connection, validationError is null ? "handshake" : "certificate", validationError ?? DescribeFailure(cause));
             await stream.DisposeAsync();
             return null;
         }
@@ -71,7 +71,7 @@ internal sealed class ClientTls
     /// <summary>Returns why a client's certificate is refused, or null.</summary>
     private string? Validate(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (certificate is not X509Certificate2 shown)
+        if (certificate is not X509Certificate2 presented)
         {
             return _options.ClientCertificates == ClientCertificates.Required
                 ? "it has no certificate, but server.tls.client-certificates is required"
@@ -80,12 +80,12 @@ internal sealed class ClientTls
 
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
-                shown, chain, "its certificate is not meant for clients",
-                "its certificate is not signed by an authority in server.tls.authority") + $": {shown.Subject}"
+                presented, chain, "its certificate is not meant for clients",
+                "its certificate is not signed by an authority in server.tls.authority") + $": {presented.Subject}"
             : null;
     }
 
-    private static string Explain(Exception cause)
+    private static string DescribeFailure(Exception cause)
     {
         while (cause.InnerException is { } inner)
         {
@@ -102,8 +102,8 @@ internal sealed class ClientTls
             : $"the TLS handshake failed: {text}";
     }
 
-    private Files ReadFiles() => new(
-        Read("certificate", _options.Certificate, path => CertificateFile.ReadOwn(path, _options.Key, _options.Password)),
+    private LoadedCertificates ReadFiles() => new(
+        Read("certificate", _options.Certificate, path => CertificateFile.ReadWithPrivateKey(path, _options.Key, _options.Password)),
         _options.Authority is { } authority ? Read("authority", authority, CertificateFile.ReadAuthorities) : []);
 
     private static T Read<T>(string key, string path, Func<string, T> read)
@@ -128,22 +128,22 @@ internal sealed class ClientTls
             return;
         }
 
-        var own = _files.Current.Own.TargetCertificate;
+        var certificate = _files.Current.Certificate.TargetCertificate;
         _log.LogInformation(
             "the certificate files for clients were reloaded; the certificate is valid until {End:u}",
-            own.NotAfter.ToUniversalTime());
-        WarnIfExpired(own);
+            certificate.NotAfter.ToUniversalTime());
+        WarnIfExpired(certificate);
     }
 
-    private void WarnIfExpired(X509Certificate2 own)
+    private void WarnIfExpired(X509Certificate2 certificate)
     {
-        if (own.NotAfter < _time.GetUtcNow())
+        if (certificate.NotAfter < _time.GetUtcNow())
         {
             _log.LogError(
                 "the certificate in {Path} expired at {End:u}, so clients will refuse this node: replace the file",
-                _options.Certificate, own.NotAfter.ToUniversalTime());
+                _options.Certificate, certificate.NotAfter.ToUniversalTime());
         }
     }
 
-    private sealed record Files(SslStreamCertificateContext Own, X509Certificate2Collection Authorities);
+    private sealed record LoadedCertificates(SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities);
 }

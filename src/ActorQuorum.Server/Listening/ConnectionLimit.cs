@@ -16,23 +16,23 @@ internal static class ConnectionLimit
     public static int Find(int configured, ILogger log)
     {
         // Only Linux has this file. Windows has no such limit.
-        if (!File.Exists(ProcessLimits) || ReadOpenFiles(File.ReadLines(ProcessLimits)) is not { } files) return configured;
-        var connections = Of(configured, files);
+        if (!File.Exists(ProcessLimits) || ReadOpenFiles(File.ReadLines(ProcessLimits)) is not { } maxOpenFiles) return configured;
+        var connections = Calculate(configured, maxOpenFiles);
         if (connections < configured)
             log.LogWarning(
                 "This process can open {Files} files, so it accepts {Connections} connections from clients instead of {Configured}. "
                 + "Raise the limit (ulimit -n), or reduce limits.pending-requests",
-                files, connections, configured);
+                maxOpenFiles, connections, configured);
         return connections;
     }
 
-    public static int Of(int configured, int files) => Math.Min(configured, Math.Max(files / 4, files - Math.Max(MinReserve, files / 4)));
+    public static int Calculate(int configured, int maxOpenFiles) => Math.Min(configured, Math.Max(maxOpenFiles / 4, maxOpenFiles - Math.Max(MinReserve, maxOpenFiles / 4)));
 
     /// <summary>Reads the soft limit. Null if there is none.</summary>
     public static int? ReadOpenFiles(IEnumerable<string> limits)
     {
         var line = limits.FirstOrDefault(line => line.StartsWith(OpenFiles, StringComparison.Ordinal)) ?? "";
         var soft = line[Math.Min(OpenFiles.Length, line.Length)..].Split(' ', StringSplitOptions.RemoveEmptyEntries).FirstOrDefault();
-        return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var files) ? files : null;
+        return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var maxOpenFiles) ? maxOpenFiles : null;
     }
 }

@@ -15,25 +15,25 @@ namespace ActorQuorum.Server.Listening;
 /// connection is closed.
 /// </remarks>
 internal sealed class SharedPort(
-    IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnections refused, int maxConnections, TimeSpan timeout, TimeProvider time)
+    IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnectionLog refusalLog, int maxConnections, TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
     // The client and admin listeners each hold a slot while they wait. The third slot lets a new connection replace a silent one.
-    private const int SparePlaces = 3;
+    private const int SpareSlots = 3;
 
-    private static readonly TimeSpan s_memoryPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_outOfMemoryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Channel<ConnectionContext> _http1 = Channel.CreateUnbounded<ConnectionContext>();
     private readonly Channel<ConnectionContext> _http2 = Channel.CreateUnbounded<ConnectionContext>();
     private readonly SilentConnections _silent = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly SemaphoreSlim _places = new(maxConnections + SparePlaces);
+    private readonly SemaphoreSlim _slots = new(maxConnections + SpareSlots);
     private int _connections;
 
     public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>The address of the most recent bind attempt, for error messages.</summary>
-    public EndPoint? Binding { get; private set; }
+    public EndPoint? LastBindAddress { get; private set; }
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
@@ -42,33 +42,33 @@ internal sealed class SharedPort(
             return new ChannelConnectionListener(endpoint, _http1, () => ValueTask.CompletedTask, () => ValueTask.CompletedTask);
         }
 
-        Binding = endpoint;
+        LastBindAddress = endpoint;
         var listener = await sockets.BindAsync(endpoint, cancellationToken);
-        var sorting = SortAllAsync(listener);
+        var acceptLoop = AcceptLoopAsync(listener);
         return new ChannelConnectionListener(listener.EndPoint, _http2, UnbindAsync, listener.DisposeAsync);
 
         async ValueTask UnbindAsync()
         {
             await _stopping.CancelAsync();
             await listener.UnbindAsync(CancellationToken.None);
-            await sorting;
+            await acceptLoop;
         }
     }
 
     public void Dispose()
     {
         _stopping.Dispose();
-        _places.Dispose();
+        _slots.Dispose();
     }
 
-    private async Task SortAllAsync(IConnectionListener listener)
+    private async Task AcceptLoopAsync(IConnectionListener listener)
     {
         Exception? failure = null;
         try
         {
             while (await AcceptAsync(listener) is { } connection)
             {
-                _ = SortAsync(connection);
+                _ = DispatchAsync(connection);
             }
         }
         catch (OperationCanceledException)
@@ -93,7 +93,7 @@ internal sealed class SharedPort(
     {
         while (true)
         {
-            await _places.WaitAsync(_stopping.Token);
+            await _slots.WaitAsync(_stopping.Token);
             try
             {
                 return await listener.AcceptAsync();
@@ -101,13 +101,13 @@ internal sealed class SharedPort(
             catch (OutOfMemoryException)
             {
                 // The shortage may be temporary, so try again.
-                _places.Release();
-                await Task.Delay(s_memoryPause, time, _stopping.Token);
+                _slots.Release();
+                await Task.Delay(s_outOfMemoryDelay, time, _stopping.Token);
             }
         }
     }
 
-    private async Task SortAsync(ConnectionContext connection)
+    private async Task DispatchAsync(ConnectionContext connection)
     {
         var isAccepted = false;
         var closed = connection.ConnectionClosed;
@@ -121,7 +121,7 @@ internal sealed class SharedPort(
         }
         finally
         {
-            if (isAccepted) closed.UnsafeRegister(static port => ((SharedPort)port!).FreePlace(), this);
+            if (isAccepted) closed.UnsafeRegister(static port => ((SharedPort)port!).ReleaseSlot(), this);
             else await RefuseAsync(connection);
         }
     }
@@ -136,22 +136,22 @@ internal sealed class SharedPort(
         }
         finally
         {
-            FreePlace();
+            ReleaseSlot();
         }
     }
 
     private bool TryAdmit(ConnectionContext connection)
     {
-        var isWithin = Interlocked.Increment(ref _connections) <= maxConnections;
+        var isWithinLimit = Interlocked.Increment(ref _connections) <= maxConnections;
         connection.ConnectionClosed.UnsafeRegister(static port => Interlocked.Decrement(ref ((SharedPort)port!)._connections), this);
-        return isWithin || _silent.TryCloseOldest();
+        return isWithinLimit || _silent.TryCloseOldest();
     }
 
-    private void FreePlace()
+    private void ReleaseSlot()
     {
         try
         {
-            _places.Release();
+            _slots.Release();
         }
         catch (ObjectDisposedException)
         {
@@ -162,12 +162,12 @@ internal sealed class SharedPort(
     /// <summary>Detects the protocol of a connection. Returns null if the connection must be closed.</summary>
     private async ValueTask<(ConnectionContext Connection, bool IsHttp2)?> OpenAsync(ConnectionContext connection)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, _stopping.Token);
+        using var deadline = new CancellationTokenSource(firstLineTimeout, time);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, _stopping.Token);
         var silent = _silent.Add(connection);
         try
         {
-            var protocol = await ProtocolDetector.DetectAsync(connection.Transport.Input, either.Token);
+            var protocol = await ProtocolDetector.DetectAsync(connection.Transport.Input, cancellation.Token);
             if (protocol is null)
             {
                 return null;
@@ -176,11 +176,11 @@ internal sealed class SharedPort(
             if (protocol == ClientProtocol.Tls ? tls is not null : tls is null or { AllowsPlain: true })
             {
                 return protocol == ClientProtocol.Tls
-                    ? await SecureAsync(connection, tls!, either.Token)
+                    ? await HandshakeAsync(connection, tls!, cancellation.Token)
                     : (connection, protocol == ClientProtocol.Http2);
             }
 
-            refused.Add(connection, "protocol", tls is null
+            refusalLog.Add(connection, "protocol", tls is null
                 ? "it uses TLS, but this port does not: use http://, or set server.tls.certificate"
                 : "it does not use TLS, but this port requires it: use https://");
             await connection.Transport.Output.WriteAsync(
@@ -190,7 +190,7 @@ internal sealed class SharedPort(
                     ClientProtocol.Http2 => WrongProtocol.Http2NeedsTls,
                     _ => WrongProtocol.Http1NeedsTls,
                 },
-                either.Token);
+                cancellation.Token);
             return null;
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
@@ -204,7 +204,7 @@ internal sealed class SharedPort(
         }
     }
 
-    private static async ValueTask<(ConnectionContext Connection, bool IsHttp2)?> SecureAsync(
+    private static async ValueTask<(ConnectionContext Connection, bool IsHttp2)?> HandshakeAsync(
         ConnectionContext connection, ClientTls tls, CancellationToken cancellationToken) =>
-        await tls.SecureAsync(connection, cancellationToken) is { } secured ? (secured, secured.IsHttp2) : null;
+        await tls.HandshakeAsync(connection, cancellationToken) is { } secured ? (secured, secured.IsHttp2) : null;
 }

@@ -30,7 +30,7 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
         inner.Transport = this;
         inner.Features.Set<ITlsConnectionFeature>(this);
         inner.Features.Set<ITlsApplicationProtocolFeature>(this);
-        inner.Features.Set(ClientCertificate is null ? null : CertificateUser.Of(ClientCertificate));
+        inner.Features.Set(ClientCertificate is null ? null : CertificateUser.FromCertificate(ClientCertificate));
     }
 
     public PipeReader Input { get; }
@@ -98,7 +98,7 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
             await Input.CompleteAsync();
             await Output.CompleteAsync();
         }
-        catch (Exception gone) when (gone is IOException or ObjectDisposedException)
+        catch (Exception error) when (error is IOException or ObjectDisposedException)
         {
             // The client has disconnected.
         }

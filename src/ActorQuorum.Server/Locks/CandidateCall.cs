@@ -21,7 +21,7 @@ internal sealed class CandidateCall(QuorumStore store)
 
     /// <summary>Adds the client to the queue of candidates. Joining again with the same lease reuses the existing key.</summary>
     public Task<JoinedCandidate> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
-        _queue.JoinAsync(name, Candidate.KeyOf(name, lease), lease, value, cancellationToken);
+        _queue.JoinAsync(name, Candidate.CreateKey(name, lease), lease, value, cancellationToken);
 
     /// <summary>
     /// Waits until the client is first in the queue, and removes it on failure. Throws <paramref name="expired"/> if the lease

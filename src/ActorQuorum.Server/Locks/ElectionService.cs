@@ -9,7 +9,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Election service.</summary>
-internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, CandidateCall> callOf) : Election.ElectionBase
+internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, CandidateCall> createCall) : Election.ElectionBase
 {
     private static readonly Status s_notLeader = new(StatusCode.Unknown, "election: not leader");
     private static readonly Status s_noLeader = new(StatusCode.Unknown, "election: no leader");
@@ -17,39 +17,39 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
 
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
-        var (call, stop) = (callOf(context), context.CancellationToken);
-        var lease = await call.GetLeaseAsync(request.Lease, stop);
-        var joined = await call.JoinAsync(request.Name, lease, request.Value, stop);
+        var (call, token) = (createCall(context), context.CancellationToken);
+        var lease = await call.GetLeaseAsync(request.Lease, token);
+        var joined = await call.JoinAsync(request.Name, lease, request.Value, token);
         var leader = new LeaderKey
         {
             Name = request.Name, Key = joined.Candidate.Key, Rev = joined.Candidate.CreateRevision, Lease = lease,
         };
-        if (joined.Value != request.Value) await ChangeAsync(call.Store, leader, lease, request.Value, stop);
-        await call.WaitAsync(joined, s_notLeader, stop);
+        if (joined.Value != request.Value) await ChangeAsync(call.Store, leader, lease, request.Value, token);
+        await call.WaitAsync(joined, s_notLeader, token);
         return new() { Header = node.HeaderAt(joined.Revision), Leader = leader };
     }
 
     public override async Task<ProclaimResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
-        var (call, leader) = (callOf(context), request.Leader ?? throw s_noLeaderKey.ToException());
+        var (call, leader) = (createCall(context), request.Leader ?? throw s_noLeaderKey.ToException());
         var lease = await call.GetLeaseAsync(leader.Lease, context.CancellationToken);
         return new() { Header = node.HeaderAt(await ChangeAsync(call.Store, leader, lease, request.Value, context.CancellationToken)) };
     }
 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
-        var (first, revision) = await callOf(context).Store.RangeAsync(Candidate.First(request.Name), context.CancellationToken);
+        var (first, revision) = await createCall(context).Store.RangeAsync(Candidate.First(request.Name), context.CancellationToken);
         return first.Kvs.Count == 0 ? throw s_noLeader.ToException() : new() { Header = node.HeaderAt(revision), Kv = first.Kvs[0] };
     }
 
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        var (store, stop) = (callOf(context).Store, context.CancellationToken);
+        var (store, token) = (createCall(context).Store, context.CancellationToken);
         while (true)
         {
             try
             {
-                await ObserveOneAsync(store, request.Name, responseStream, stop);
+                await ObserveOneAsync(store, request.Name, responseStream, token);
             }
             catch (CompactedException)
             {
@@ -60,7 +60,7 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
 
     public override async Task<ResignResponse> Resign(ResignRequest request, ServerCallContext context)
     {
-        var (store, leader) = (callOf(context).Store, request.Leader ?? throw s_noLeaderKey.ToException());
+        var (store, leader) = (createCall(context).Store, request.Leader ?? throw s_noLeaderKey.ToException());
         var (_, revision) = await store.CommitAsync(Candidate.Leave(leader.Key, leader.Rev), context.CancellationToken);
         return new() { Header = node.HeaderAt(revision) };
     }
@@ -70,21 +70,21 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
     /// candidate joins.
     /// </summary>
     private async Task ObserveOneAsync(
-        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, CancellationToken stop)
+        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, CancellationToken token)
     {
-        var (first, revision) = await store.RangeAsync(Candidate.First(name), stop);
+        var (first, revision) = await store.RangeAsync(Candidate.First(name), token);
         if (first.Kvs.Count == 0)
         {
-            await foreach (var _ in store.WatchAsync(Candidate.AllKeys(name), revision + 1, stop)) break;
+            await foreach (var _ in store.WatchAsync(Candidate.AllKeys(name), revision + 1, token)) break;
             return;
         }
 
         var leader = first.Kvs[0];
-        await responseStream.WriteAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, stop);
-        await foreach (var changes in store.WatchAsync(new KeyInterval(leader.Key.Memory, default), revision + 1, stop))
+        await responseStream.WriteAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, token);
+        await foreach (var changes in store.WatchAsync(new KeyInterval(leader.Key.Memory, default), revision + 1, token))
         {
             if (changes.Changes[0].Entry is not { } entry) return;
-            await responseStream.WriteAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, stop);
+            await responseStream.WriteAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, token);
         }
     }
 

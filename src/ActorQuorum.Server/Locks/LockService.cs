@@ -8,23 +8,23 @@ using Wire = ActorQuorum.Server.Etcd.Wire.V3Lock;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Lock service.</summary>
-internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, CandidateCall> callOf) : Wire.Lock.LockBase
+internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, CandidateCall> createCall) : Wire.Lock.LockBase
 {
     private static readonly Status s_expired = new(StatusCode.Unknown, "mutex: session is expired");
 
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
-        var (call, stop) = (callOf(context), context.CancellationToken);
-        var lease = await call.GetLeaseAsync(request.Lease, stop);
-        var joined = await call.JoinAsync(request.Name, lease, ByteString.Empty, stop);
-        var revision = await call.WaitAsync(joined, s_expired, stop);
+        var (call, token) = (createCall(context), context.CancellationToken);
+        var lease = await call.GetLeaseAsync(request.Lease, token);
+        var joined = await call.JoinAsync(request.Name, lease, ByteString.Empty, token);
+        var revision = await call.WaitAsync(joined, s_expired, token);
         return new() { Header = node.HeaderAt(revision), Key = joined.Candidate.Key };
     }
 
     public override async Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context)
     {
         var delete = new TxnRequest { Success = { new RequestOp { RequestDeleteRange = new() { Key = request.Key } } } };
-        var (_, revision) = await callOf(context).Store.CommitAsync(delete, context.CancellationToken);
+        var (_, revision) = await createCall(context).Store.CommitAsync(delete, context.CancellationToken);
         return new() { Header = node.HeaderAt(revision) };
     }
 }

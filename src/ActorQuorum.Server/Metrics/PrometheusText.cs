@@ -26,7 +26,7 @@ internal static class PrometheusText
     /// <summary>
     /// Converts the name of an instrument: underscores instead of dots, the unit in words, and <c>_total</c> for counters.
     /// </summary>
-    public static string NameOf(MetricFamilySnapshot family)
+    public static string GetName(MetricFamilySnapshot family)
     {
         var unit = family.Unit switch
         {
@@ -40,10 +40,10 @@ internal static class PrometheusText
 
     private static void WriteFamily(MetricFamilySnapshot family, StringBuilder text)
     {
-        var name = NameOf(family);
+        var name = GetName(family);
         var help = family.Description.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
         text.Append("# HELP ").Append(name).Append(' ').Append(help).Append('\n');
-        text.Append("# TYPE ").Append(name).Append(' ').Append(TypeOf(family.Kind)).Append('\n');
+        text.Append("# TYPE ").Append(name).Append(' ').Append(GetTypeName(family.Kind)).Append('\n');
         foreach (var series in family.Series)
         {
             if (family.Kind == MetricKind.Histogram)
@@ -60,11 +60,11 @@ internal static class PrometheusText
     /// <summary>Prometheus buckets are cumulative.</summary>
     private static void WriteHistogram(string name, IReadOnlyList<double> bounds, MetricSeriesSnapshot series, StringBuilder text)
     {
-        long below = 0;
+        long cumulative = 0;
         for (var i = 0; i < series.Buckets.Count; i++)
         {
-            below += series.Buckets[i];
-            WriteSample(name + "_bucket", series.Tags, i < bounds.Count ? bounds[i] : double.PositiveInfinity, below, text);
+            cumulative += series.Buckets[i];
+            WriteSample(name + "_bucket", series.Tags, i < bounds.Count ? bounds[i] : double.PositiveInfinity, cumulative, text);
         }
 
         WriteSample(name + "_sum", series.Tags, null, series.Sum, text);
@@ -83,10 +83,10 @@ internal static class PrometheusText
 
         if (bound is { } le)
         {
-            WriteLabel("le", Number(le), ref separator, text);
+            WriteLabel("le", FormatNumber(le), ref separator, text);
         }
 
-        text.Append(separator == ',' ? "} " : " ").Append(Number(value)).Append('\n');
+        text.Append(separator == ',' ? "} " : " ").Append(FormatNumber(value)).Append('\n');
     }
 
     private static void WriteLabel(string key, string value, ref char separator, StringBuilder text)
@@ -107,14 +107,14 @@ internal static class PrometheusText
         separator = ',';
     }
 
-    private static string TypeOf(MetricKind kind) => kind switch
+    private static string GetTypeName(MetricKind kind) => kind switch
     {
         MetricKind.Counter => "counter",
         MetricKind.Gauge => "gauge",
         _ => "histogram",
     };
 
-    private static string Number(double value) =>
+    private static string FormatNumber(double value) =>
         double.IsPositiveInfinity(value) ? "+Inf"
         : double.IsNegativeInfinity(value) ? "-Inf"
         : value.ToString("R", CultureInfo.InvariantCulture);

@@ -25,7 +25,7 @@ internal sealed class ServerInstruments : IDisposable
 
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
-        _meter = NodeInstruments.MeterOf(MeterName, scope, node);
+        _meter = NodeInstruments.CreateMeter(MeterName, scope, node);
         _requests = _meter.CreateCounter<long>("actorquorum.server.requests", "{request}", "Client calls, by API, method and outcome.");
         _durations = _meter.CreateHistogram(
             "actorquorum.server.request.duration", "s", "From when a call's headers were read until its answer was ready.", tags: null,
@@ -35,20 +35,20 @@ internal sealed class ServerInstruments : IDisposable
             "Memory used by client requests and unread responses.");
     }
 
-    public void ShowConnections(Func<long> connections) =>
+    public void ObserveConnections(Func<long> connections) =>
         _meter.CreateObservableGauge("actorquorum.server.connections", connections, "{connection}", "Open client connections.");
 
     /// <summary>
     /// Unknown methods share one label, because clients could otherwise create unlimited series. The duration of streams is not
     /// recorded.
     /// </summary>
-    public void Answered(string api, string? method, StatusCode code, long began, bool isStream = false)
+    public void RecordCall(string api, string? method, StatusCode code, long startedAt, bool isStream = false)
     {
         var tag = new KeyValuePair<string, object?>("method", method ?? UnknownMethod);
         _requests.Add(1, new KeyValuePair<string, object?>("api", api), tag, new KeyValuePair<string, object?>("code", s_codes[(int)code]));
         if (!isStream)
         {
-            _durations.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tag);
+            _durations.Record(Stopwatch.GetElapsedTime(startedAt).TotalSeconds, tag);
         }
     }
 

@@ -9,17 +9,17 @@ namespace ActorQuorum.Server.Solo;
 internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
 {
     public override Task<SoloResponse> MakeSolo(SoloRequest request, ServerCallContext context) =>
-        RestartAsync(request, static (alone, token) => alone.SoloAsync(token), context.CancellationToken);
+        RestartAsync(request, static (soloNode, token) => soloNode.SoloAsync(token), context.CancellationToken);
 
     public override Task<SoloResponse> Reset(SoloRequest request, ServerCallContext context) =>
-        RestartAsync(request, static (alone, token) => alone.ResetAsync(token), context.CancellationToken);
+        RestartAsync(request, static (soloNode, token) => soloNode.ResetAsync(token), context.CancellationToken);
 
-    private static RpcException Failure(StatusCode code, string why) => new Status(code, $"actorquorum: {why}").ToException();
+    private static RpcException Failure(StatusCode code, string reason) => new Status(code, $"actorquorum: {reason}").ToException();
 
     private async Task<SoloResponse> RestartAsync(
-        SoloRequest request, Func<ISoloNode, CancellationToken, Task> begin, CancellationToken cancellationToken)
+        SoloRequest request, Func<ISoloNode, CancellationToken, Task> operation, CancellationToken cancellationToken)
     {
-        if (node is not ISoloNode alone)
+        if (node is not ISoloNode soloNode)
         {
             throw Failure(StatusCode.Unimplemented, "this kind of node cannot leave its cluster or delete its data while it runs");
         }
@@ -35,19 +35,19 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
 
         try
         {
-            await begin(alone, cancellationToken);
+            await operation(soloNode, cancellationToken);
         }
-        catch (InvalidOperationException cannot)
+        catch (InvalidOperationException error)
         {
-            throw Failure(StatusCode.FailedPrecondition, cannot.Message);
+            throw Failure(StatusCode.FailedPrecondition, error.Message);
         }
-        catch (QuorumException refused)
+        catch (QuorumException error)
         {
-            throw Failure(ErrorTable.StatusOf(refused.Error).StatusCode, refused.Message);
+            throw Failure(ErrorTable.ToStatus(error.Error).StatusCode, error.Message);
         }
-        catch (IOException failed)
+        catch (IOException error)
         {
-            throw Failure(StatusCode.Internal, failed.Message);
+            throw Failure(StatusCode.Internal, error.Message);
         }
 
         var status = node.Status;

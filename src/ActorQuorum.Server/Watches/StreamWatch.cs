@@ -25,5 +25,5 @@ internal sealed class StreamWatch(long id)
     /// <summary>Whether the watch has had no events in the current progress period.</summary>
     public bool IsQuiet { get; set; } = true;
 
-    public bool IsOver { get; set; }
+    public bool IsClosed { get; set; }
 }

@@ -57,10 +57,10 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
         context.Complete();
     }
 
-    private int WriteHead(Span<byte> into)
+    private int WriteHead(Span<byte> destination)
     {
-        Header.WriteField(into[..Header.FieldSize]);
-        var writer = new WireWriter(into[Header.FieldSize..]);
+        Header.WriteField(destination[..Header.FieldSize]);
+        var writer = new WireWriter(destination[Header.FieldSize..]);
         writer.Number(2, WatchId);
         writer.Number(3, IsCreated ? 1UL : 0);
         writer.Number(4, IsCanceled ? 1UL : 0);

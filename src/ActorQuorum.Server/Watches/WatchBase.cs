@@ -22,7 +22,7 @@ internal abstract class WatchBase
 
     /// <exception cref="RpcException">The request has too many fields.</exception>
     /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The request is malformed.</exception>
-    public static WatchRequest Parse(byte[] request) => WireReader.HasMoreFields(request, MaxFields)
+    public static WatchRequest Parse(byte[] request) => WireReader.ExceedsFieldCount(request, MaxFields)
         ? throw new Status(StatusCode.InvalidArgument, $"actorquorum: a watch request has more than {MaxFields} fields").ToException()
         : WatchRequest.Parser.ParseFrom(request);
 

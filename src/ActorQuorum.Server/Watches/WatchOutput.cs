@@ -11,23 +11,23 @@ namespace ActorQuorum.Server.Watches;
 internal sealed class WatchOutput : IDisposable
 {
     private const int MaxUnflushedBytes = 32 << 10;
-    private const int PieceBytes = 16 << 10;
-    private static readonly TimeSpan s_memoryPause = TimeSpan.FromMilliseconds(50);
+    private const int ChunkBytes = 16 << 10;
+    private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly IServerStreamWriter<WatchAnswer> _answers;
     private readonly PipeWriter _body;
     private readonly MemoryBudget _memory;
     private readonly TimeProvider _time;
-    private readonly CancellationToken _ending;
-    private int _unflushed;
+    private readonly CancellationToken _cancellationToken;
+    private int _unflushedBytes;
     private long _takenBytes;
 
     /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
     public WatchOutput(
-        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time, CancellationToken ending)
+        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time, CancellationToken cancellationToken)
     {
         answers.WriteOptions = new(WriteFlags.BufferHint);
-        (_answers, _body, _memory, _time, _ending) = (answers, body, memory, time, ending);
+        (_answers, _body, _memory, _time, _cancellationToken) = (answers, body, memory, time, cancellationToken);
     }
 
     /// <summary>
@@ -49,27 +49,27 @@ internal sealed class WatchOutput : IDisposable
         var sizeBytes = answer.SizeBytes;
         if (sizeBytes > MaxUnflushedBytes && !IsJson)
         {
-            await WriteInPiecesAsync(answer);
+            await WriteInChunksAsync(answer);
             return;
         }
 
         await _answers.WriteAsync(answer);
-        _unflushed += sizeBytes;
-        if (_unflushed > MaxUnflushedBytes) await FlushAsync();
+        _unflushedBytes += sizeBytes;
+        if (_unflushedBytes > MaxUnflushedBytes) await FlushAsync();
     }
 
     /// <summary>The slow-client timeout applies to each flush, not to the whole response.</summary>
-    private async ValueTask WriteInPiecesAsync(WatchAnswer answer)
+    private async ValueTask WriteInChunksAsync(WatchAnswer answer)
     {
         await _answers.WriteAsync(answer with { IsHeadOnly = true });
         foreach (var field in answer.Events)
         {
-            for (var written = 0; written < field.Length; written += PieceBytes)
+            for (var written = 0; written < field.Length; written += ChunkBytes)
             {
-                var piece = field.AsMemory(written, Math.Min(PieceBytes, field.Length - written));
-                _body.Write(piece.Span);
-                _unflushed += piece.Length;
-                if (_unflushed > MaxUnflushedBytes) await FlushPieceAsync();
+                var chunk = field.AsMemory(written, Math.Min(ChunkBytes, field.Length - written));
+                _body.Write(chunk.Span);
+                _unflushedBytes += chunk.Length;
+                if (_unflushedBytes > MaxUnflushedBytes) await FlushChunkAsync();
             }
         }
 
@@ -80,14 +80,14 @@ internal sealed class WatchOutput : IDisposable
     /// <exception cref="StalledClientException">The client does not read its events.</exception>
     public async ValueTask FlushAsync()
     {
-        if (_unflushed > 0) await FlushPieceAsync();
+        if (_unflushedBytes > 0) await FlushChunkAsync();
         if (_takenBytes > 0) Dispose();
     }
 
-    private async ValueTask FlushPieceAsync()
+    private async ValueTask FlushChunkAsync()
     {
-        _unflushed = 0;
-        var flush = _body.FlushAsync(_ending);
+        _unflushedBytes = 0;
+        var flush = _body.FlushAsync(_cancellationToken);
         if (_takenBytes == 0 || flush.IsCompleted)
         {
             await flush;
@@ -96,18 +96,18 @@ internal sealed class WatchOutput : IDisposable
 
         try
         {
-            await flush.AsTask().WaitAsync(SlowClients.Timeout, _time);
+            await flush.AsTask().WaitAsync(SlowClientGuard.Timeout, _time);
         }
         catch (TimeoutException)
         {
             throw new StalledClientException(
-                $"it read less than {MaxUnflushedBytes >> 10} KiB of events in {SlowClients.Timeout.TotalSeconds} s");
+                $"it read less than {MaxUnflushedBytes >> 10} KiB of events in {SlowClientGuard.Timeout.TotalSeconds} s");
         }
     }
 
     public bool TryTakeMemory(long sizeBytes)
     {
-        if (_unflushed + sizeBytes <= MemoryBudget.SmallBytes) return true;
+        if (_unflushedBytes + sizeBytes <= MemoryBudget.SmallBytes) return true;
 
         // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
         sizeBytes = Math.Min(sizeBytes, _memory.LimitBytes / 2);
@@ -124,8 +124,8 @@ internal sealed class WatchOutput : IDisposable
     public async ValueTask WaitForMemoryAsync()
     {
         // Flush first, because other streams may be waiting for the memory that this stream holds.
-        if (_takenBytes > 0 || _unflushed > 0) await FlushAsync();
-        else await Task.Delay(s_memoryPause, _time, _ending);
+        if (_takenBytes > 0 || _unflushedBytes > 0) await FlushAsync();
+        else await Task.Delay(s_memoryRetryDelay, _time, _cancellationToken);
     }
 
     public void Dispose()

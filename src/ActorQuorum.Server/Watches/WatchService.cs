@@ -18,36 +18,36 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         if (node is not IWatchedNode watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var http = context.GetHttpContext();
-        using var stream = new WatchStream(node, watched.Watches, options, _events, keys => WhyDenied(context, keys), time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using var output = new WatchOutput(answers, http.Response.BodyWriter, options.EventMemory, time, ending.Token)
+        using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys), time);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var output = new WatchOutput(answers, http.Response.BodyWriter, options.EventMemory, time, cancellation.Token)
         {
             IsJson = context is GatewayCallContext,
         };
-        var receiving = ReceiveAsync(requests, stream, ending.Token);
+        var receiving = ReceiveAsync(requests, stream, cancellation.Token);
         try
         {
-            await stream.SendAsync(output, ending.Token);
+            await stream.SendAsync(output, cancellation.Token);
         }
         finally
         {
             // The request reader must not be used after this method returns.
-            await ending.CancelAsync();
+            await cancellation.CancelAsync();
             await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private string? WhyDenied(ServerCallContext context, KeyInterval keys)
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys)
     {
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
             return null;
         }
-        catch (RpcException refused)
+        catch (RpcException error)
         {
             // The refusal ends the watch, but not the stream. etcd's Go client compares the whole text to decide whether to log in again.
-            return $"rpc error: code = {refused.StatusCode} desc = {refused.Status.Detail}";
+            return $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         try
         {
             // The watches continue after the client closes its request stream.
-            while (await requests.MoveNext(cancellationToken)) await stream.TakeAsync(requests.Current, cancellationToken);
+            while (await requests.MoveNext(cancellationToken)) await stream.EnqueueAsync(requests.Current, cancellationToken);
         }
         catch (Exception error) when (error is not OperationCanceledException)
         {

@@ -14,7 +14,7 @@ namespace ActorQuorum.Server.Watches;
 /// </summary>
 internal sealed class WatchStream : IDisposable
 {
-    private const int WaitingRequests = 16;
+    private const int MaxQueuedRequests = 16;
     private const int MaxChanges = 1000;
 
     // Limits the size of a batch, because the whole batch is buffered before the sender waits for the client.
@@ -28,7 +28,7 @@ internal sealed class WatchStream : IDisposable
     private readonly WatchHub _hub;
     private readonly WatchServiceOptions _options;
     private readonly EventEncoder _events;
-    private readonly Func<KeyInterval, string?> _whyDenied;
+    private readonly Func<KeyInterval, string?> _getAccessError;
     private readonly TimeProvider _time;
     private readonly Dictionary<long, StreamWatch> _watches = [];
     private readonly List<KeyVersion> _changes = [];
@@ -38,24 +38,24 @@ internal sealed class WatchStream : IDisposable
     /// The sender's work queue. It is bounded in effect, because requests are limited and each watch is queued at most once.
     /// </summary>
     private readonly Channel<Func<ValueTask>> _work = Channel.CreateUnbounded<Func<ValueTask>>(new() { SingleReader = true });
-    private readonly SemaphoreSlim _room = new(WaitingRequests);
+    private readonly SemaphoreSlim _requestSlots = new(MaxQueuedRequests);
     private WatchOutput _output = null!;
     private long _nextId;
     private bool _notifiesProgress;
 
     public WatchStream(
-        IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> whyDenied,
+        IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> getAccessError,
         TimeProvider time) =>
-        (_node, _hub, _options, _events, _whyDenied, _time) = (node, hub, options, events, whyDenied, time);
+        (_node, _hub, _options, _events, _getAccessError, _time) = (node, hub, options, events, getAccessError, time);
 
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
-    public async Task TakeAsync(WatchRequest request, CancellationToken cancellationToken)
+    public async Task EnqueueAsync(WatchRequest request, CancellationToken cancellationToken)
     {
-        await _room.WaitAsync(cancellationToken);
+        await _requestSlots.WaitAsync(cancellationToken);
         _work.Writer.TryWrite(async () =>
         {
-            _room.Release();
-            await AnswerAsync(request);
+            _requestSlots.Release();
+            await HandleAsync(request);
         });
     }
 
@@ -76,14 +76,14 @@ internal sealed class WatchStream : IDisposable
     {
         foreach (var timer in _timers) timer.Dispose();
         foreach (var watch in _watches.Values) Release(watch);
-        _room.Dispose();
+        _requestSlots.Dispose();
     }
 
-    private ValueTask AnswerAsync(WatchRequest request) => request.RequestUnionCase switch
+    private ValueTask HandleAsync(WatchRequest request) => request.RequestUnionCase switch
     {
         WatchRequest.RequestUnionOneofCase.CreateRequest => CreateAsync(request.CreateRequest),
         WatchRequest.RequestUnionOneofCase.CancelRequest => CancelAsync(request.CancelRequest.WatchId),
-        WatchRequest.RequestUnionOneofCase.ProgressRequest => SendProgressOfAllAsync(),
+        WatchRequest.RequestUnionOneofCase.ProgressRequest => SendStreamProgressAsync(),
         _ => ValueTask.CompletedTask,
     };
 
@@ -91,7 +91,7 @@ internal sealed class WatchStream : IDisposable
     {
         KeyInterval keys = new(request.Key.IsEmpty ? s_lowestKey : request.Key.Memory, request.RangeEnd.Memory);
         var sizeBytes = WatchBytes + keys.Start.Length + keys.RangeEnd.Length;
-        var reason = WhyNot(request, keys);
+        var reason = Validate(request, keys);
         if (reason is null && !_options.WatchMemory.TryTake(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
         {
@@ -102,7 +102,7 @@ internal sealed class WatchStream : IDisposable
             return;
         }
 
-        var watch = new StreamWatch(request.WatchId == 0 ? FreeId() : request.WatchId)
+        var watch = new StreamWatch(request.WatchId == 0 ? AllocateId() : request.WatchId)
         {
             SizeBytes = sizeBytes,
             WantsPrevious = request.PrevKv,
@@ -117,7 +117,7 @@ internal sealed class WatchStream : IDisposable
         watch.Read = () => ReadAsync(watch);
         watch.Changes = _hub.Open(options, request.StartRevision, () => _work.Writer.TryWrite(watch.Read));
         _watches.Add(watch.Id, watch);
-        if (watch.WantsProgress) NotifyProgress();
+        if (watch.WantsProgress) StartProgressTimer();
 
         // A client that reconnects before the first event resumes from this revision, so it must not be past the start of the watch.
         var revision = request.StartRevision == 0 ? watch.Changes.Next - 1 : _hub.Source.History.Revision;
@@ -125,10 +125,10 @@ internal sealed class WatchStream : IDisposable
         _work.Writer.TryWrite(watch.Read);
     }
 
-    private string? WhyNot(WatchCreateRequest request, KeyInterval keys)
+    private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
         if (request.StartRevision < 0) return Refusal.Compacted.Error;
-        if (_whyDenied(keys) is { } reason) return reason;
+        if (_getAccessError(keys) is { } reason) return reason;
         if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
         if (!keys.IsSingle && !keys.IsOpen && keys.IsBeyond(keys.Start.Span)) return "mvcc: watcher range is empty";
         return request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
@@ -136,7 +136,7 @@ internal sealed class WatchStream : IDisposable
             : null;
     }
 
-    private long FreeId()
+    private long AllocateId()
     {
         while (_watches.ContainsKey(_nextId)) _nextId++;
         return _nextId++;
@@ -151,7 +151,7 @@ internal sealed class WatchStream : IDisposable
 
     private void End(StreamWatch watch)
     {
-        watch.IsOver = true;
+        watch.IsClosed = true;
         _watches.Remove(watch.Id);
         Release(watch);
     }
@@ -165,10 +165,10 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Sends the next events of a watch. Other watches get their turn before it continues.</summary>
     private async ValueTask ReadAsync(StreamWatch watch)
     {
-        if (watch.IsOver) return;
+        if (watch.IsClosed) return;
         var next = watch.Changes.Next;
         var state = watch.Changes.Read(_changes, MaxChanges, MaxBytes);
-        if (state == WatchState.Over) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
+        if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
         if (state == WatchState.Compacted)
         {
             var compacted = watch.Changes.CompactedRevision;
@@ -183,7 +183,7 @@ internal sealed class WatchStream : IDisposable
         {
             watch.IsQuiet = false;
             var isSent = await SendEventsAsync(watch);
-            ForgetChanges();
+            ClearChanges();
             if (!isSent)
             {
                 watch.Changes.Next = next;
@@ -197,7 +197,7 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>
-    private void ForgetChanges()
+    private void ClearChanges()
     {
         _changes.Clear();
 
@@ -212,74 +212,74 @@ internal sealed class WatchStream : IDisposable
         for (int first = 0, next = 0; first < _changes.Count; first = next)
         {
             var sizeBytes = 0L;
-            do sizeBytes += SizeOf(watch, _changes[next++]);
-            while (next < _changes.Count && !(watch.WantsFragments && sizeBytes + SizeOf(watch, _changes[next]) > _options.FragmentBytes));
+            do sizeBytes += GetSize(watch, _changes[next++]);
+            while (next < _changes.Count && !(watch.WantsFragments && sizeBytes + GetSize(watch, _changes[next]) > _options.FragmentBytes));
 
             if (first > 0) await _output.TakeMemoryAsync(sizeBytes);
             else if (!_output.TryTakeMemory(sizeBytes)) return false;
             var events = new List<byte[]>(next - first);
-            for (var i = first; i < next; i++) events.Add(_events.Encode(_changes[i], PreviousOf(watch, _changes[i])));
+            for (var i = first; i < next; i++) events.Add(_events.Encode(_changes[i], GetPrevious(watch, _changes[i])));
             await _output.WriteAsync(new(header, watch.Id) { Events = events, IsFragment = next < _changes.Count });
         }
 
         return true;
     }
 
-    private static long SizeOf(StreamWatch watch, KeyVersion change) => EventAnswer.SizeOf(change, PreviousOf(watch, change));
+    private static long GetSize(StreamWatch watch, KeyVersion change) => EventAnswer.GetSize(change, GetPrevious(watch, change));
 
-    private static KeyVersion? PreviousOf(StreamWatch watch, KeyVersion change) =>
-        watch.WantsPrevious ? watch.Changes.PreviousOf(change) : null;
+    private static KeyVersion? GetPrevious(StreamWatch watch, KeyVersion change) =>
+        watch.WantsPrevious ? watch.Changes.GetPrevious(change) : null;
 
     /// <summary>Starts progress notifications when the first watch wants them.</summary>
-    private void NotifyProgress()
+    private void StartProgressTimer()
     {
         if (_notifiesProgress) return;
         _notifiesProgress = true;
-        Every(_options.ProgressPeriod, SendProgressAsync);
+        SchedulePeriodic(_options.ProgressPeriod, SendProgressAsync);
     }
 
     private async ValueTask SendProgressAsync()
     {
         foreach (var watch in _watches.Values.Where(watch => watch.WantsProgress).ToArray())
         {
-            if (watch.IsQuiet && ProgressOf(watch) is { } revision) await _output.SendAsync(new(Header(revision), watch.Id));
+            if (watch.IsQuiet && GetProgress(watch) is { } revision) await _output.SendAsync(new(Header(revision), watch.Id));
             watch.IsQuiet = true;
         }
     }
 
     /// <summary>Answers a progress request with a single response for all watches.</summary>
-    private async ValueTask SendProgressOfAllAsync()
+    private async ValueTask SendStreamProgressAsync()
     {
-        var least = long.MaxValue;
+        var minRevision = long.MaxValue;
         foreach (var watch in _watches.Values)
         {
-            if (ProgressOf(watch) is not { } revision) return;
-            least = Math.Min(least, revision);
+            if (GetProgress(watch) is not { } revision) return;
+            minRevision = Math.Min(minRevision, revision);
         }
 
-        if (_watches.Count > 0) await _output.SendAsync(new(Header(least), WatchAnswer.NoWatch));
+        if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), WatchAnswer.NoWatch));
     }
 
     /// <summary>Returns the revision up to which all events were sent, or null if the watch begins in the future.</summary>
-    private long? ProgressOf(StreamWatch watch)
+    private long? GetProgress(StreamWatch watch)
     {
         var revision = _hub.GetProgress(watch.Changes) ?? Math.Min(watch.Changes.Next - 1, _hub.Source.History.Revision);
         return watch.Changes.Next - 1 <= revision ? revision : null;
     }
 
     /// <summary>Runs an action periodically on the sender task. The next period starts when the action completes.</summary>
-    private void Every(TimeSpan period, Func<ValueTask> action)
+    private void SchedulePeriodic(TimeSpan period, Func<ValueTask> action)
     {
         ITimer? timer = null;
-        async ValueTask Act()
+        async ValueTask RunAsync()
         {
             await action();
             timer!.Change(period, Timeout.InfiniteTimeSpan);
         }
 
-        timer = _time.CreateTimer(_ => _work.Writer.TryWrite(Act), null, period, Timeout.InfiniteTimeSpan);
+        timer = _time.CreateTimer(_ => _work.Writer.TryWrite(RunAsync), null, period, Timeout.InfiniteTimeSpan);
         _timers.Add(timer);
     }
 
-    private AnswerHeader Header(long revision) => AnswerHeader.Of(_node.Status, revision);
+    private AnswerHeader Header(long revision) => AnswerHeader.Create(_node.Status, revision);
 }

@@ -28,13 +28,13 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
     {
         var source = SimulatedProcess.Running?.System.Name;
         var name = to.Address.System;
-        if (!_systems.TryGetValue(name, out var target)) fail($"there is no system named {name} for {DescriptionOf(message)} to {to}");
+        if (!_systems.TryGetValue(name, out var target)) fail($"there is no system named {name} for {Describe(message)} to {to}");
         else if (source == name) target.Resolve(to).Tell(message, sender);
         else if (source is null) target.Process?.After(TimeSpan.Zero, () => Deliver(target, to, message, sender));
         else Deliver(source, target, to, message, sender);
     }
 
-    private static string DescriptionOf(object message) =>
+    private static string Describe(object message) =>
         (message is ActorSelectionMessage selected ? selected.Message : message).GetType().Name;
 
     private static void Deliver(SimulatedSystem target, ActorPath to, object message, IActorRef? sender) =>
@@ -42,28 +42,28 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 
     private void Deliver(string source, SimulatedSystem target, ActorPath to, object message, IActorRef? sender)
     {
-        var what = $"{sender?.Path.ToString() ?? source} → {to}: {DescriptionOf(message)}";
-        if (Pack(message, what) is not { } parcel) return;
+        var description = $"{sender?.Path.ToString() ?? source} → {to}: {Describe(message)}";
+        if (Serialize(message, description) is not { } serialized) return;
         if (target.Process is not { IsStopped: false } process || Links.IsCut(source, target.Name) || Links.Chance(Links.LostPerThousand))
         {
-            simulation.Trace.Add(simulation.Now, TraceKind.Fault, $"lost {what}");
+            simulation.Trace.Add(simulation.Now, TraceKind.Fault, $"lost {description}");
             return;
         }
 
         process.After(Links.RandomDelay(source, target.Name), () =>
         {
             var isCut = Links.IsCut(source, target.Name);
-            simulation.Trace.Add(simulation.Now, isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {what}" : what);
-            if (!isCut && Deserialize(parcel, what) is { } unpacked) Deliver(target, to, unpacked, sender);
+            simulation.Trace.Add(simulation.Now, isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
+            if (!isCut && Deserialize(serialized, description) is { } deserialized) Deliver(target, to, deserialized, sender);
         });
     }
 
-    private object? Pack(object message, string what) => Try(() => SerializesMessages ? SerializedMessage.Pack(message) : message, what);
+    private object? Serialize(object message, string description) => TryConvert(() => SerializesMessages ? SerializedMessage.Serialize(message) : message, description);
 
-    private object? Deserialize(object message, string what) =>
-        Try(() => message is SerializedMessage parcel ? parcel.Deserialize() : message, what);
+    private object? Deserialize(object message, string description) =>
+        TryConvert(() => message is SerializedMessage serialized ? serialized.Deserialize() : message, description);
 
-    private object? Try(Func<object> convert, string what)
+    private object? TryConvert(Func<object> convert, string description)
     {
         try
         {
@@ -73,7 +73,7 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         catch (Exception cause)
 #pragma warning restore CA1031
         {
-            fail($"the message cannot be serialized ({what}): {cause.Message}");
+            fail($"the message cannot be serialized ({description}): {cause.Message}");
             return null;
         }
     }

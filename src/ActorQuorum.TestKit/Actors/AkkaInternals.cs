@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Actors;
 internal static class AkkaInternals
 {
     /// <summary>Returns the path of the actor that owns a mailbox, or null if the work item is not a mailbox.</summary>
-    public static ActorPath? PathOf(IRunnable? work) => work is Mailbox mailbox ? Actor(mailbox)?.Self.Path : null;
+    public static ActorPath? FindPath(IRunnable? work) => work is Mailbox mailbox ? Actor(mailbox)?.Self.Path : null;
 
     /// <summary>Whether the actor is suspended, waiting for its async handler or its supervisor.</summary>
     public static bool IsWaiting(Mailbox mailbox) => IsSuspended(mailbox) && !IsClosed(mailbox);

@@ -14,6 +14,6 @@ internal sealed class LogListener(Simulation simulation, ActorSystem system) : M
     {
         if (message is not LogEvent log || SimulatedProcess.Running is null) return;
         var cause = log.Cause is null ? "" : $" ({log.Cause.GetType().Name}: {log.Cause.Message})";
-        simulation.Trace.Note(simulation.Now, $"{log.LogLevel()} {log.LogSource}: {log.Message}{cause}");
+        simulation.Trace.AddUnhashed(simulation.Now, $"{log.LogLevel()} {log.LogSource}: {log.Message}{cause}");
     }
 }

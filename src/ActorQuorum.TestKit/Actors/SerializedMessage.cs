@@ -5,12 +5,12 @@ using Akka.Serialization;
 namespace ActorQuorum.TestKit.Actors;
 
 /// <summary>A message in transit between two systems. <c>Selection</c> is null unless it was sent to an actor selection.</summary>
-internal sealed record SerializedMessage(byte[] Bytes, int Serializer, string Manifest, ActorSelectionMessage? Selection)
+internal sealed record SerializedMessage(byte[] Bytes, int SerializerId, string Manifest, ActorSelectionMessage? Selection)
 {
     private static ExtendedActorSystem System => (ExtendedActorSystem)SimulatedProcess.Current.System;
 
     /// <summary>Serializes a message with the serializers of the currently running system.</summary>
-    public static SerializedMessage Pack(object message)
+    public static SerializedMessage Serialize(object message)
     {
         var selection = message as ActorSelectionMessage;
         var content = selection?.Message ?? message;
@@ -22,7 +22,7 @@ internal sealed record SerializedMessage(byte[] Bytes, int Serializer, string Ma
 
     public object Deserialize()
     {
-        var content = System.Serialization.Deserialize(Bytes, Serializer, Manifest);
+        var content = System.Serialization.Deserialize(Bytes, SerializerId, Manifest);
         return Selection is null ? content : new ActorSelectionMessage(content, Selection.Elements, Selection.WildCardFanOut);
     }
 }

@@ -20,13 +20,13 @@ internal static class DamagedValue
     public static void FlipBit(KeyValueStore store, string key)
     {
         var bytes = Encoding.UTF8.GetBytes(key);
-        var node = store.Held.Node;
+        var node = store.CurrentIndex.Node;
         while (node is IndexBranch branch) node = branch.Children[branch.Search(bytes)].Node;
         ref var slot = ref ((IndexLeaf)node).Slots[((IndexLeaf)node).Search(bytes)];
         var (intact, value) = (slot.Newest, slot.Newest.Value.ToArray());
         value[0] ^= 1;
         slot.Newest = KeyVersion.Restored(slot.Key, intact.ModRevision, intact.CreateRevision, intact.Version, value, intact.Lease);
-        if (intact.Older is { } older) slot.Newest.RestorePast(older);
+        if (intact.Older is { } older) slot.Newest.LinkOlder(older);
     }
 
     /// <summary>
@@ -39,5 +39,5 @@ internal static class DamagedValue
 
     /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>
-        store.Held.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
+        store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
 }

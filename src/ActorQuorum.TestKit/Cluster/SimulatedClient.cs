@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>A client that sends requests for random keys to random nodes, one at a time, with pauses in between.</summary>
 internal sealed class SimulatedClient(
-    SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanBreak, List<Operation<KeyValueInput, KeyValueOutput>> history)
+    SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
 {
     private const int Keys = 5;
     private const double TimeoutSeconds = 3;
@@ -18,18 +18,18 @@ internal sealed class SimulatedClient(
     public SimulatedNode? SoloNode { get; init; }
 
     /// <summary>A prefix that distinguishes this client's keys and values from those written to another cluster.</summary>
-    public string Mark { get; init; } = "";
+    public string Prefix { get; init; } = "";
 
     public bool IsStopped { get; set; }
 
     public bool IsBusy { get; private set; }
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanBreak * 2), Next);
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), Next);
 
     private void Next()
     {
         if (IsStopped) return;
-        var node = SoloNode ?? Choose();
+        var node = SoloNode ?? ChooseNode();
         if (!node.IsRunning)
         {
             Start();
@@ -37,32 +37,32 @@ internal sealed class SimulatedClient(
         }
 
         var key = (int)random.Below(Keys);
-        var input = Draw($"{Mark}k{key}", _lastSeen[key]);
-        var called = cluster.Now;
+        var input = CreateRandomInput($"{Prefix}k{key}", _lastSeen[key]);
+        var calledAt = cluster.Now;
         IsBusy = true;
         var request = Send(node, input);
-        request.Ended = () => End(node, request, input, key, called);
-        if (request.IsEnded) End(node, request, input, key, called);
+        request.Completed = () => Complete(node, request, input, key, calledAt);
+        if (request.IsEnded) Complete(node, request, input, key, calledAt);
     }
 
     /// <summary>
     /// Chooses a node. Half of the time, this prefers a node that considers itself the leader, because that node may have been
     /// deposed without knowing it.
     /// </summary>
-    private SimulatedNode Choose()
+    private SimulatedNode ChooseNode()
     {
-        var any = (int)random.Below(cluster.Nodes.Count);
-        if (random.Below(2) == 0) return cluster.Nodes[any];
+        var randomIndex = (int)random.Below(cluster.Nodes.Count);
+        if (random.Below(2) == 0) return cluster.Nodes[randomIndex];
         for (var i = 0; i < cluster.Nodes.Count; i++)
         {
-            var node = cluster.Nodes[(any + i) % cluster.Nodes.Count];
+            var node = cluster.Nodes[(randomIndex + i) % cluster.Nodes.Count];
             if (node.IsRunning && node.Role == Role.Leader) return node;
         }
 
-        return cluster.Nodes[any];
+        return cluster.Nodes[randomIndex];
     }
 
-    private KeyValueInput Draw(string key, string? lastSeen) => random.Below(4) switch
+    private KeyValueInput CreateRandomInput(string key, string? lastSeen) => random.Below(4) switch
     {
         0 => KeyValueInput.Get(key),
         1 => KeyValueInput.Put(key, NextValue()),
@@ -70,7 +70,7 @@ internal sealed class SimulatedClient(
         _ => KeyValueInput.CompareAndSet(key, lastSeen, NextValue()),
     };
 
-    private string NextValue() => $"{Mark}{number}.{++_values}";
+    private string NextValue() => $"{Prefix}{number}.{++_values}";
 
     private SimulatedRequest Send(SimulatedNode node, KeyValueInput input) => input.Kind switch
     {
@@ -84,40 +84,40 @@ internal sealed class SimulatedClient(
     /// Records an operation in the history. An operation that definitely had no effect is omitted. An operation whose outcome is
     /// unknown is recorded without a return time.
     /// </summary>
-    private void End(SimulatedNode asked, SimulatedRequest request, KeyValueInput input, int key, TimeSpan called)
+    private void Complete(SimulatedNode node, SimulatedRequest request, KeyValueInput input, int key, TimeSpan calledAt)
     {
         IsBusy = false;
         if (request.Result is { IsSuccess: true } result)
         {
-            var output = OutputOf(input, result);
+            var output = ToOutput(input, result);
             if (input.Kind == KeyValueOperation.Get) _lastSeen[key] = output.Value;
-            history.Add(new(number, input, output, called.Ticks, cluster.Now.Ticks));
-            Count(asked);
+            history.Add(new(number, input, output, calledAt.Ticks, cluster.Now.Ticks));
+            CountAnswer(node);
         }
         else if (request.Error == QuorumError.OutcomeUnknown && input.Kind != KeyValueOperation.Get)
         {
-            history.Add(new(number, input, called.Ticks));
-            cluster.Reached.Unknown++;
+            history.Add(new(number, input, calledAt.Ticks));
+            cluster.Coverage.Unknown++;
         }
 
         Start();
     }
 
-    private void Count(SimulatedNode asked)
+    private void CountAnswer(SimulatedNode node)
     {
         if (SoloNode is not null)
         {
-            cluster.Reached.AnsweredAlone++;
+            cluster.Coverage.AnsweredAlone++;
             return;
         }
 
-        cluster.Reached.Answered++;
-        if (asked.Identity.IsJoining) cluster.Reached.AnsweredByNewcomers++;
+        cluster.Coverage.Answered++;
+        if (node.Identity.IsJoining) cluster.Coverage.AnsweredByNewcomers++;
     }
 
-    private static KeyValueOutput OutputOf(KeyValueInput input, CommandResult result) => input.Kind switch
+    private static KeyValueOutput ToOutput(KeyValueInput input, CommandResult result) => input.Kind switch
     {
-        KeyValueOperation.Get => KeyValueOutput.Got(StoredText.ValueOf(result)),
+        KeyValueOperation.Get => KeyValueOutput.Got(StoredText.ReadValue(result)),
         KeyValueOperation.Put => KeyValueOutput.Done,
         KeyValueOperation.Delete => new(StoredText.HasDeleted(result)),
         _ => new(StoredText.HasSucceeded(result)),

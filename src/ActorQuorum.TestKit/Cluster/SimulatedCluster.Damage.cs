@@ -24,11 +24,11 @@ public sealed partial class SimulatedCluster
     public void FlipBit(SimulatedNode node, string key)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"a bit of {key} flips on {node.Name}");
+        TraceFault($"a bit of {key} flips on {node.Name}");
         node.FlipBit(key);
-        _invariants.Recorder?.Disturbed("flip-bit", node);
+        _invariants.Recorder?.FaultInjected("flip-bit", node);
         _damagedKeys.Add(key);
-        Reached.FlippedBits++;
+        Coverage.FlippedBits++;
     }
 
     /// <summary>Restarts a node with an empty disk, because its state is damaged. <see cref="QuorumNode"/> does the same.</summary>
@@ -43,10 +43,10 @@ public sealed partial class SimulatedCluster
             Crash(node, CrashMode.ProcessOnly);
             FillDisk(node, long.MaxValue);
             if (node.IsDurable) Reset(node);
-            Reached.Repairs++;
+            Coverage.Repairs++;
             _simulation.After(s_repairTime, () =>
             {
-                if (!node.HasProcess && !node.IsAway) Restart(node);
+                if (!node.HasProcess && !node.IsOutOfService) Restart(node);
             });
         });
     }

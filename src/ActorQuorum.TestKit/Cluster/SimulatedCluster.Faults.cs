@@ -11,9 +11,9 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
-        Note($"crash {node.Name} {mode}");
+        TraceFault($"crash {node.Name} {mode}");
         node.Crash(mode);
-        LoseConnections();
+        FailDisconnectedRequests();
     }
 
     /// <summary>Asks a node to hand over its leadership, if it is the leader.</summary>
@@ -21,8 +21,8 @@ public sealed partial class SimulatedCluster
     public void HandOver(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"hand over {node.Name}");
-        _invariants.Recorder?.Disturbed("hand-over", node);
+        TraceFault($"hand over {node.Name}");
+        _invariants.Recorder?.FaultInjected("hand-over", node);
         node.Actors?.HandOver();
     }
 
@@ -31,11 +31,11 @@ public sealed partial class SimulatedCluster
     public void Stop(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"stop {node.Name}");
-        _invariants.Recorder?.Disturbed("stop", node);
+        TraceFault($"stop {node.Name}");
+        _invariants.Recorder?.FaultInjected("stop", node);
         node.Stop(() =>
         {
-            Reached.CleanStops++;
+            Coverage.CleanStops++;
             Crash(node, CrashMode.ProcessOnly);
         });
     }
@@ -48,7 +48,7 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
         if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
-        Note($"restart {node.Name}");
+        TraceFault($"restart {node.Name}");
         node.Start();
     }
 
@@ -58,7 +58,7 @@ public sealed partial class SimulatedCluster
     public void Pause(SimulatedNode node, TimeSpan duration)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"pause {node.Name} for {duration.TotalMilliseconds:F0} ms");
+        TraceFault($"pause {node.Name} for {duration.TotalMilliseconds:F0} ms");
         node.Pause(duration);
         _invariants.Recorder?.Paused(node, duration);
     }
@@ -68,8 +68,8 @@ public sealed partial class SimulatedCluster
     public void FailNextFlush(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"the next flush of {node.Name} fails");
-        _invariants.Recorder?.Disturbed("flush-fails", node);
+        TraceFault($"the next flush of {node.Name} fails");
+        _invariants.Recorder?.FaultInjected("flush-fails", node);
         node.Disk.FailNextFlush();
     }
 
@@ -79,8 +79,8 @@ public sealed partial class SimulatedCluster
     public void FillDisk(SimulatedNode node, long freeBytes)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Note($"{node.Name} has {freeBytes} bytes free");
-        if (freeBytes != long.MaxValue) _invariants.Recorder?.Disturbed("full-disk", node);
+        TraceFault($"{node.Name} has {freeBytes} bytes free");
+        if (freeBytes != long.MaxValue) _invariants.Recorder?.FaultInjected("full-disk", node);
         node.Disk.CapacityBytes = freeBytes == long.MaxValue ? long.MaxValue : node.Disk.UsedBytes + freeBytes;
     }
 
@@ -90,9 +90,9 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
         if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
-        Note($"wipe {node.Name}");
+        TraceFault($"wipe {node.Name}");
         node.WipeDisk();
         _invariants.Recorder?.DiskChanged("wipe", node);
-        Reached.Wipes++;
+        Coverage.Wipes++;
     }
 }

@@ -26,8 +26,8 @@ public sealed partial class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(_nodes.Count, MaxNodes);
         var number = _nodes.Count + 1;
         var member = new MemberOptions($"n{number}", $"n{number}:1", $"n{number}:2");
-        var node = _make(member, [member]);
-        node.IsAway = true;
+        var node = _createNode(member, [member]);
+        node.IsOutOfService = true;
         _nodes.Add(node);
         return node;
     }
@@ -39,12 +39,12 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
         RequireInCluster(node);
-        Note($"join {node.Name}");
+        TraceFault($"join {node.Name}");
         if (node.HasProcess) Crash(node);
         node.WipeDisk();
         PrepareToJoin(node);
-        node.IsAway = false;
-        Reached.Joins++;
+        node.IsOutOfService = false;
+        Coverage.Joins++;
         node.Start();
     }
 
@@ -53,14 +53,14 @@ public sealed partial class SimulatedCluster
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
     public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) =>
-        Change(asked, new AttachMembers(NewcomersOf(newcomers), s_timeout));
+        Change(asked, new AttachMembers(ToNewcomers(newcomers), s_timeout));
 
     /// <summary>Sends a request to add learners.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it is answered.</returns>
     public SimulatedRequest AttachLearners(SimulatedNode asked, params SimulatedNode[] newcomers) =>
-        Change(asked, new AddLearners(NewcomersOf(newcomers)));
+        Change(asked, new AddLearners(ToNewcomers(newcomers)));
 
     /// <summary>Sends a request to turn learners into voters.</summary>
     /// <param name="asked">The node that receives the request.</param>
@@ -104,7 +104,7 @@ public sealed partial class SimulatedCluster
     {
         get
         {
-            var hasChanged = Reached.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsAway);
+            var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
             if (HasDamage) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
             return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
@@ -117,13 +117,13 @@ public sealed partial class SimulatedCluster
     internal void PrepareToJoin(SimulatedNode node) =>
         node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);
 
-    internal SimulatedRequest Change(SimulatedNode asked, MembershipChange change, double timeoutSeconds = 5)
+    internal SimulatedRequest Change(SimulatedNode node, MembershipChange change, double timeoutSeconds = 5)
     {
-        Note($"{asked.Name} is asked for {change.GetType().Name}");
-        return Ask(asked, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
+        TraceFault($"{node.Name} is asked for {change.GetType().Name}");
+        return Ask(node, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
     }
 
-    internal static ImmutableArray<Newcomer> NewcomersOf(IEnumerable<SimulatedNode> nodes) =>
+    internal static ImmutableArray<Newcomer> ToNewcomers(IEnumerable<SimulatedNode> nodes) =>
         [.. nodes.Select(node => node.Identity.Self)
             .Select(self => new Newcomer(self.Id, new(self.Name, self.PeerAddress, self.ClientAddress)))];
 }

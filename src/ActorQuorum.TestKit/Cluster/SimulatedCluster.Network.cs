@@ -32,7 +32,7 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(from);
         ArgumentNullException.ThrowIfNull(to);
-        Note($"cut {from.Name} to {to.Name}");
+        TraceFault($"cut {from.Name} to {to.Name}");
         Network.Cut(from.Id, to.Id);
     }
 
@@ -53,7 +53,7 @@ public sealed partial class SimulatedCluster
     /// <summary>Removes all cuts and rules from the network.</summary>
     public void Heal()
     {
-        Note($"heal");
+        TraceFault($"heal");
         Network.Heal();
     }
 }

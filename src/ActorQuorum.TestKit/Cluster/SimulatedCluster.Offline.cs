@@ -6,8 +6,8 @@ namespace ActorQuorum.TestKit.Cluster;
 /// <content>Changes that an operator makes to a stopped node's data directory.</content>
 public sealed partial class SimulatedCluster
 {
-    private readonly List<Decisions> _decisions;
-    private readonly List<SimulatedNode> _departed = [];
+    private readonly List<ClusterHistory> _decisions;
+    private readonly List<SimulatedNode> _soloNodes = [];
 
     /// <summary>
     /// Turns a stopped node into a single-node cluster with a new cluster id and a higher term, as the <c>solo</c> command does.
@@ -19,16 +19,16 @@ public sealed partial class SimulatedCluster
     public SimulatedNode MakeSolo(SimulatedNode node)
     {
         RequireStopped(node);
-        Note($"solo {node.Name}");
-        ulong[] clusters = [.. _nodes.Concat(_departed).Select(known => known.ClusterId)];
-        var kept = node.RecordedLog ?? throw new InvalidOperationException($"{node.Name} has never run, so its disk is empty");
-        var snapshot = node.Snapshot?.Head.Metadata ?? SnapshotMetadata.None;
-        var alone = node.MakeSolo(_invariants.Committed.Entries);
+        TraceFault($"solo {node.Name}");
+        ulong[] clusters = [.. _nodes.Concat(_soloNodes).Select(known => known.ClusterId)];
+        var recordedLog = node.RecordedLog ?? throw new InvalidOperationException($"{node.Name} has never run, so its disk is empty");
+        var snapshot = node.Snapshot?.Header.Metadata ?? SnapshotMetadata.None;
+        var soloNode = node.MakeSolo(_invariants.Committed.Entries);
         _invariants.Recorder?.DiskChanged("solo", node);
-        Reached.Solos++;
-        _departed.Add(alone);
-        Watch(alone, new(kept, snapshot, clusters, alone.Invariants.Committed));
-        return alone;
+        Coverage.Solos++;
+        _soloNodes.Add(soloNode);
+        AddSoloInvariants(soloNode, new(recordedLog, snapshot, clusters, soloNode.Invariants.Committed));
+        return soloNode;
     }
 
     /// <summary>Clears a stopped node's log, term and vote and gives it a new incarnation, as the <c>reset</c> command does.</summary>
@@ -37,10 +37,10 @@ public sealed partial class SimulatedCluster
     public SimulatedNode Reset(SimulatedNode node)
     {
         RequireStopped(node);
-        Note($"reset {node.Name}");
+        TraceFault($"reset {node.Name}");
         node.ResetDisk();
-        Reached.Resets++;
-        var member = node.Home is null ? node : node.Rejoin();
+        Coverage.Resets++;
+        var member = node.OriginalNode is null ? node : node.Rejoin();
         _invariants.Recorder?.DiskChanged("reset", member);
         return member;
     }
@@ -48,12 +48,12 @@ public sealed partial class SimulatedCluster
     /// <summary>
     /// Adds the invariants of a solo node: it must keep its old entries, and its new entries must not reach another cluster.
     /// </summary>
-    private void Watch(SimulatedNode alone, SoloKeepsDurableEntries begins)
+    private void AddSoloInvariants(SimulatedNode soloNode, SoloKeepsDurableEntries keepsDurableEntries)
     {
-        var invariants = alone.Invariants;
-        var decisions = new Decisions(invariants.Committed, invariants.Committed.Entries.Count);
+        var invariants = soloNode.Invariants;
+        var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count);
         _decisions.Add(decisions);
-        invariants.Add(begins);
+        invariants.Add(keepsDurableEntries);
         invariants.Add(new ClustersStaySeparate(_decisions, decisions));
     }
 
@@ -68,7 +68,7 @@ public sealed partial class SimulatedCluster
     {
         if (node.SoloNode is not null)
             throw new InvalidOperationException($"{node.Name} has left its cluster; reset the node that MakeSolo returned");
-        if (node.Home is { } home && home.SoloNode != node)
+        if (node.OriginalNode is { } home && home.SoloNode != node)
             throw new InvalidOperationException($"{node.Name} has already returned to its cluster");
     }
 }

@@ -63,10 +63,10 @@ public sealed partial class SimulatedCluster
         Ask(node, RequestKind.Query, consistency, StoredText.Get(key), timeoutSeconds);
 
     /// <summary>Fails the pending requests to nodes that have stopped or restarted. Their outcome is reported as unknown.</summary>
-    internal void LoseConnections()
+    internal void FailDisconnectedRequests()
     {
         _requests.RemoveAll(request => request.IsEnded);
-        foreach (var request in _requests.ToArray()) request.ConnectionLost();
+        foreach (var request in _requests.ToArray()) request.FailIfDisconnected();
     }
 
     private long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
@@ -78,10 +78,10 @@ public sealed partial class SimulatedCluster
 
         // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
         // has its own revisions.
-        var latest = node.Home is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
+        var latest = node.OriginalNode is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0);
         _requests.Add(request);
-        if (node.IsRunning) node.Actors!.Take(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), request.ReplyTo));
+        if (node.IsRunning) node.Actors!.Submit(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), request.ReplyTo));
         return request;
     }
 }

@@ -23,7 +23,7 @@ public sealed partial class SimulatedCluster
     private readonly Simulation _simulation;
     private readonly InvariantSet _invariants;
     private readonly List<SimulatedNode> _nodes = [];
-    private readonly Func<MemberOptions, MemberOptions[], SimulatedNode> _make;
+    private readonly Func<MemberOptions, MemberOptions[], SimulatedNode> _createNode;
 
     /// <summary>Starts <paramref name="nodes"/> nodes with the names n1, n2 and so on.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 15.</param>
@@ -39,25 +39,25 @@ public sealed partial class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
         _simulation = new(seed);
         _invariants = new(_simulation, _nodes);
-        Network = new(_simulation, _invariants.Reached)
+        Network = new(_simulation, _invariants.Coverage)
         {
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
         };
         _decisions = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));
         MemberOptions[] members = [.. Enumerable.Range(1, nodes).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
-        _make = (member, all) =>
+        _createNode = (member, all) =>
         {
             var options = new NodeOptions { Name = member.Name, DataDirectory = "data", ClusterName = "simulated", Members = all };
             if (configure is not null) options = configure(options);
             var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, logger ?? NullLogger.Instance)
             {
-                RepairWanted = Repair,
+                RepairRequested = Repair,
             };
             build?.Invoke(node.Builder);
             return node;
         };
-        foreach (var member in members) _nodes.Add(_make(member, members));
+        foreach (var member in members) _nodes.Add(_createNode(member, members));
 
         foreach (var node in _nodes) node.Start();
     }
@@ -77,7 +77,7 @@ public sealed partial class SimulatedCluster
     /// <summary>The last events that were recorded as text.</summary>
     public IReadOnlyCollection<string> LastEvents => _simulation.Trace.Latest;
 
-    internal CoverageCounts Reached => _invariants.Reached;
+    internal CoverageCounts Coverage => _invariants.Coverage;
 
     internal InvariantSet Invariants => _invariants;
 
@@ -140,10 +140,10 @@ public sealed partial class SimulatedCluster
     /// <summary>Describes the state of each node: role, term, log and applied index.</summary>
     /// <returns>One line per node.</returns>
     public string Describe() =>
-        string.Join('\n', _nodes.Select(node => node.SoloNode is { } alone ? $"{Describe(alone)}, solo" : Describe(node)));
+        string.Join('\n', _nodes.Select(node => node.SoloNode is { } soloNode ? $"{Describe(soloNode)}, solo" : Describe(node)));
 
     /// <summary>Records a fault, or its end, in the trace.</summary>
-    internal void Note(FormattableString what) => _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
+    internal void TraceFault(FormattableString what) => _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
 
     private static string Describe(SimulatedNode node) => node.IsRunning
         ? $"{node.Name} {node.Role} term {node.Term} log {node.Core.Log.LastIndex} commit {node.CommitIndex} "

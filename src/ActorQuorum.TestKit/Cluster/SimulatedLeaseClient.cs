@@ -20,30 +20,30 @@ internal abstract class SimulatedLeaseClient(SimulatedCluster cluster, SplitMix6
     /// <summary>Grants a new lease after a pause.</summary>
     public abstract void Start();
 
-    protected void Require(bool holds, FormattableString otherwise)
+    protected void Require(bool condition, FormattableString failureMessage)
     {
-        if (!holds)
-            throw new GuaranteeViolationException(GetType().Name, $"{FormattableString.Invariant(otherwise)} (it is {cluster.Now})");
+        if (!condition)
+            throw new GuaranteeViolationException(GetType().Name, $"{FormattableString.Invariant(failureMessage)} (it is {cluster.Now})");
     }
 
-    protected void Send(Func<SimulatedNode, SimulatedRequest> send, Action<SimulatedRequest> ended)
+    protected void Send(Func<SimulatedNode, SimulatedRequest> send, Action<SimulatedRequest> onCompleted)
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
         if (!node.IsRunning)
         {
-            After(Pause, () => Send(send, ended));
+            After(Pause, () => Send(send, onCompleted));
             return;
         }
 
         IsBusy = true;
         var request = send(node);
-        request.Ended = End;
+        request.Completed = End;
         if (request.IsEnded) End();
 
         void End()
         {
             IsBusy = false;
-            ended(request);
+            onCompleted(request);
         }
     }
 

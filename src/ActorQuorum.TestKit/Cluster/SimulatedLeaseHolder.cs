@@ -17,8 +17,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private long _id = number;
     private string _key = "";
     private long _ttlSeconds;
-    private bool _isPut;
-    private TimeSpan _until;
+    private bool _isKeyWritten;
+    private TimeSpan _validUntil;
 
     public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
     {
@@ -26,7 +26,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
         // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
         _key = $"{KeyPrefix}{_id}";
-        (_ttlSeconds, _isPut, _until) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
+        (_ttlSeconds, _isKeyWritten, _validUntil) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
         var sentAt = Cluster.Now;
         Send(node => Cluster.GrantLease(node, _id, _ttlSeconds, TimeoutSeconds), granted =>
         {
@@ -36,15 +36,15 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
                 return;
             }
 
-            Cluster.Reached.LeasesGranted++;
-            _until = Cluster.Invariants.Leases.Renewed(_id, sentAt, _ttlSeconds);
+            Cluster.Coverage.LeasesGranted++;
+            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, _ttlSeconds);
             Put();
         });
     });
 
     private void Put() => Send(node => Cluster.Put(node, _key, $"{_id}", TimeoutSeconds, _id), put =>
     {
-        _isPut = put.Result is { IsSuccess: true };
+        _isKeyWritten = put.Result is { IsSuccess: true };
         Continue();
     });
 
@@ -66,8 +66,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         {
             if (renewed.Result is { IsSuccess: true } result)
             {
-                Cluster.Reached.KeepAlives++;
-                _until = Cluster.Invariants.Leases.Renewed(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
+                Cluster.Coverage.KeepAlives++;
+                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
                 Continue();
             }
             else if (renewed.Result is null)
@@ -76,7 +76,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             }
             else
             {
-                Require(Cluster.Now >= _until, $"lease {_id} does not exist, but lasts until {_until.TotalSeconds:F3} s");
+                Require(Cluster.Now >= _validUntil, $"lease {_id} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
                 Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
                 {
                     Require(read.Result is null || read.Value is null, $"{_key} exists, but lease {_id} does not");
@@ -88,10 +88,10 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     private void Read() => Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
     {
-        var isHeld = _isPut && read.Result is not null && Cluster.Now < _until;
+        var isHeld = _isKeyWritten && read.Result is not null && Cluster.Now < _validUntil;
         Require(
             !isHeld || read.Value == $"{_id}",
-            $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_until.TotalSeconds:F3} s");
+            $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_validUntil.TotalSeconds:F3} s");
         Continue();
     });
 }

@@ -19,11 +19,11 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
     private static readonly ByteString s_name = ByteString.CopyFromUtf8(Lock);
     private long _id = FirstId + number;
     private long _ttlSeconds;
-    private TimeSpan _until;
+    private TimeSpan _validUntil;
     private Candidate? _candidate;
     private bool _isHeld;
 
-    private ByteString Key => Candidate.KeyOf(s_name, _id);
+    private ByteString Key => Candidate.CreateKey(s_name, _id);
 
     public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
     {
@@ -38,7 +38,7 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
                 return;
             }
 
-            _until = Cluster.Invariants.Leases.Renewed(_id, sentAt, _ttlSeconds);
+            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, _ttlSeconds);
             Join();
         });
     });
@@ -47,10 +47,10 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
     {
         if (joined.Result is { IsSuccess: true } result)
         {
-            var place = JoinedCandidate.Read(
+            var position = JoinedCandidate.Read(
                 s_name, Key, ByteString.Empty, TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
-            (_candidate, _isHeld) = (place.Candidate, place.IsFirst);
-            Rely();
+            (_candidate, _isHeld) = (position.Candidate, position.IsFirst);
+            RecordIfHeld();
             Continue();
         }
         else if (joined.Result is null)
@@ -69,25 +69,25 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
         {
             case 0: Start(); break; // Abandon the lock. It is released when the lease expires.
             case < 4 when _isHeld: Release(); break;
-            case < 11: Look(); break;
+            case < 11: CheckQueuePosition(); break;
             default: Renew(); break;
         }
     });
 
-    private void Look() => Send(node => Cluster.Range(node, _candidate!.Place(), TimeoutSeconds), seen =>
+    private void CheckQueuePosition() => Send(node => Cluster.Range(node, _candidate!.QueryPosition(), TimeoutSeconds), read =>
     {
-        if (seen.Result is { IsSuccess: true } result)
+        if (read.Result is { IsSuccess: true } result)
         {
-            var exists = _candidate!.TryReadPlace(RangeResponse.Parser.ParseFrom(result.Payload.Span), out var before);
+            var exists = _candidate!.TryReadPosition(RangeResponse.Parser.ParseFrom(result.Payload.Span), out var predecessor);
             if (!exists)
             {
-                Require(Cluster.Now >= _until, $"the key of lease {_id} is gone, but the lease lasts until {_until}");
+                Require(Cluster.Now >= _validUntil, $"the key of lease {_id} is gone, but the lease lasts until {_validUntil}");
                 Start();
                 return;
             }
 
-            _isHeld = before is null;
-            Rely();
+            _isHeld = predecessor is null;
+            RecordIfHeld();
         }
 
         Continue();
@@ -106,8 +106,8 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
 
             if (renewed.Result is { } result)
             {
-                _until = Cluster.Invariants.Leases.Renewed(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
-                Rely();
+                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
+                RecordIfHeld();
             }
 
             Continue();
@@ -116,12 +116,12 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
 
     private void Release()
     {
-        Cluster.Invariants.Locks.Released(Lock, _candidate!.CreateRevision);
+        Cluster.Invariants.Locks.RecordReleased(Lock, _candidate!.CreateRevision);
         Send(node => Cluster.Commit(node, Candidate.Leave(_candidate.Key, _candidate.CreateRevision), TimeoutSeconds), _ => Start());
     }
 
-    private void Rely()
+    private void RecordIfHeld()
     {
-        if (_isHeld && Cluster.Now < _until) Cluster.Invariants.Locks.Held(Lock, $"client {number}", _candidate!.CreateRevision, _until);
+        if (_isHeld && Cluster.Now < _validUntil) Cluster.Invariants.Locks.RecordHeld(Lock, $"client {number}", _candidate!.CreateRevision, _validUntil);
     }
 }

@@ -17,13 +17,13 @@ public sealed partial class SimulatedNode
     internal SimulatedNode? SoloNode { get; private set; }
 
     /// <summary>For a solo node, its counterpart in the original cluster; otherwise null.</summary>
-    internal SimulatedNode? Home { get; private init; }
+    internal SimulatedNode? OriginalNode { get; private init; }
 
     /// <summary>Clears the log, the term and the vote.</summary>
     internal void ResetDisk()
     {
         _invariants.Wiped(this);
-        using (var stopped = OfflineNodeStore.Open(Disk, _options)) stopped.Reset(NewIncarnation);
+        using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(NewIncarnation);
         RecordedLog = null;
         _era++;
     }
@@ -31,9 +31,9 @@ public sealed partial class SimulatedNode
     /// <summary>Returns a solo node's disk, which has been reset, to its counterpart in the original cluster.</summary>
     internal SimulatedNode Rejoin()
     {
-        var home = Home ?? throw new InvalidOperationException($"{Name} has not left its cluster");
-        (home.Disk, home._era, home.SoloNode, home.IsAway) = (Disk, _era, null, false);
-        return home;
+        var original = OriginalNode ?? throw new InvalidOperationException($"{Name} has not left its cluster");
+        (original.Disk, original._era, original.SoloNode, original.IsOutOfService) = (Disk, _era, null, false);
+        return original;
     }
 
     /// <summary>
@@ -42,27 +42,27 @@ public sealed partial class SimulatedNode
     /// <param name="committed">All entries that the old cluster has committed. They supply the compacted part of the log.</param>
     internal SimulatedNode MakeSolo(IReadOnlyList<(Entry Entry, long InTerm)> committed)
     {
-        var held = HeldEntries(out var baseIndex, out var term);
-        using (var stopped = OfflineNodeStore.Open(Disk, _options))
-            stopped.MakeSolo(stopped.Read(), NewIncarnation, _simulation.Random.Next, DateTimeOffset.UnixEpoch + _simulation.Now);
-        List<SimulatedNode> itself = [];
+        var storedEntries = ReadStoredEntries(out var baseIndex, out var term);
+        using (var offlineStore = OfflineNodeStore.Open(Disk, _options))
+            offlineStore.MakeSolo(offlineStore.Read(), NewIncarnation, _simulation.Random.Next, DateTimeOffset.UnixEpoch + _simulation.Now);
+        List<SimulatedNode> soloCluster = [];
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
-        var invariants = new InvariantSet(_simulation, itself, [.. committed.Take((int)baseIndex), .. held.Select(entry => (entry, term))]);
-        var alone = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
+        var invariants = new InvariantSet(_simulation, soloCluster, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
+        var soloNode = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
         {
-            Home = this,
+            OriginalNode = this,
             Builder = Builder,
             Disk = Disk,
             _era = _era + 1,
         };
-        itself.Add(alone);
+        soloCluster.Add(soloNode);
         WipeDisk();
-        (SoloNode, IsAway) = (alone, true);
-        return alone;
+        (SoloNode, IsOutOfService) = (soloNode, true);
+        return soloNode;
     }
 
-    private IReadOnlyList<Entry> HeldEntries(out long baseIndex, out long term)
+    private IReadOnlyList<Entry> ReadStoredEntries(out long baseIndex, out long term)
     {
         using var storage = NodeStorage.Open(
             Disk, _options, Identity, NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));

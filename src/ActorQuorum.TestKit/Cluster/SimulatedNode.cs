@@ -43,7 +43,7 @@ public sealed partial class SimulatedNode
         _invariants = invariants;
         _logger = logger;
         _clock = new(simulation);
-        Identity = ClusterIdentity.Of(options);
+        Identity = ClusterIdentity.Create(options);
         Disk = new(simulation.Random.Next());
     }
 
@@ -65,13 +65,13 @@ public sealed partial class SimulatedNode
     /// <summary>The terms of the entries in the log. The node must be running.</summary>
     public IReadOnlyList<long> LogTerms =>
         [.. Enumerable.Range(0, (int)(Core.Log.LastIndex - Core.Log.BaseIndex))
-            .Select(place => Core.Log.TermAt(Core.Log.FirstIndex + place))];
+            .Select(offset => Core.Log.TermAt(Core.Log.FirstIndex + offset))];
 
     /// <summary>The index of the last entry that was replaced by a snapshot. The node must be running.</summary>
     public long LogBaseIndex => Core.Log.BaseIndex;
 
     /// <summary>The index of the last entry in the newest durable snapshot; zero if there is none.</summary>
-    public long SnapshotIndex => Snapshot?.Head.Metadata.Index ?? 0;
+    public long SnapshotIndex => Snapshot?.Header.Metadata.Index ?? 0;
 
     /// <summary>The highest index known to be committed. The node must be running.</summary>
     public long CommitIndex => Core.CommitIndex;
@@ -83,7 +83,7 @@ public sealed partial class SimulatedNode
     public bool CanVote => Core.CanVote;
 
     /// <summary>The keys and values in the node's store. The node must be running.</summary>
-    public IReadOnlyDictionary<string, string> Content => StoredText.ContentOf(Store);
+    public IReadOnlyDictionary<string, string> Content => StoredText.ReadContent(Store);
 
     /// <summary>The ids of the leases in the node's store. The node must be running.</summary>
     public IReadOnlyList<long> Leases => [.. View.Index.Leases.All.Select(lease => lease.Id)];
@@ -95,7 +95,7 @@ public sealed partial class SimulatedNode
     public long CompactedRevision => View.Compacted;
 
     /// <summary>A hash of the node's store, including the history. The node must be running.</summary>
-    public string Digest => ContentDigest.Of(View);
+    public string Digest => ContentDigest.Compute(View);
 
     /// <summary>The latency of the node's disk.</summary>
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
@@ -117,10 +117,10 @@ public sealed partial class SimulatedNode
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
 
-    internal Action<SimulatedNode>? RepairWanted { get; init; }
+    internal Action<SimulatedNode>? RepairRequested { get; init; }
 
     /// <summary>Whether the node is out of service, so that it is not restarted when all faults end.</summary>
-    internal bool IsAway { get; set; }
+    internal bool IsOutOfService { get; set; }
 
     internal int Number { get; }
 
@@ -138,7 +138,7 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
 
-    internal string LogDirectory => DataDirectories.DataDirectory.LogDirectoryOf(_options.DataDirectory, _era);
+    internal string LogDirectory => DataDirectories.DataDirectory.GetLogDirectory(_options.DataDirectory, _era);
 
     internal SimulatedDisk Disk { get; private set; }
 
@@ -181,26 +181,26 @@ public sealed partial class SimulatedNode
         var peers = new SimulatedPeers(
             _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
             () => Actors is { View.Core: { CanVote: false } or { Leader.IsNone: true } });
-        var before = RecordedLog;
+        var previousLog = RecordedLog;
         (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
-        if (before is not null && IsDurable) _invariants.Recovered(this, before, storage.Durable);
+        if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
         Actors = NodeActors.Start(
-            process.EnvironmentOf(_options.Limits.TurnMessages, () => DiskLatency), SetupOf(storage, log, store, peers));
+            process.CreateEnvironment(_options.Limits.TurnMessages, () => DiskLatency), CreateSetup(storage, log, store, peers));
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
-        _network.Connect(new(Number, OptionsOf(storage), Actors, peers.IsPeer, process, _invariants));
+        _network.Connect(new(Number, CreatePeerOptions(storage), Actors, peers.IsPeer, process, _invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>
-    internal void Stop(Action stopped)
+    internal void Stop(Action onStopped)
     {
         if (Actors is not { } actors) return;
         actors.StopClock();
         actors.StopNode(ShutdownReason.Stop, () => actors.StopStorage(() => _simulation.After(TimeSpan.Zero, () =>
         {
             // Another fault may have killed the process in the meantime.
-            if (Actors == actors) stopped();
+            if (Actors == actors) onStopped();
         })));
     }
 
@@ -230,7 +230,7 @@ public sealed partial class SimulatedNode
     internal void JoinAs(ulong clusterId, IReadOnlyList<MemberInfo> members)
     {
         _options = _options with { Join = new(clusterId, Id, members) };
-        Identity = ClusterIdentity.Of(_options);
+        Identity = ClusterIdentity.Create(_options);
     }
 
     /// <summary>Changes the store without a log entry, to test that the invariants detect the change.</summary>
@@ -243,7 +243,7 @@ public sealed partial class SimulatedNode
 
     internal void Pause(TimeSpan duration) => _process?.Pause(duration);
 
-    private NodeSetup SetupOf(NodeStorage storage, RecordedLog log, KeyValueStore store, SimulatedPeers peers) => new()
+    private NodeSetup CreateSetup(NodeStorage storage, RecordedLog log, KeyValueStore store, SimulatedPeers peers) => new()
     {
         ClusterId = storage.ClusterId,
         Self = Identity.Self,
@@ -258,9 +258,9 @@ public sealed partial class SimulatedNode
         Snapshot = _options.Snapshot,
         Compaction = _options.Compaction,
         CheckInterval = _options.Log.CheckInterval,
-        Repair = () => RepairWanted?.Invoke(this),
+        Repair = () => RepairRequested?.Invoke(this),
         ReserveBytes = _options.Log.ReserveBytes,
-        MeasureDisk = () => DiskGauge.SpaceOf(Disk.FreeBytes(_options.DataDirectory), _options.Log.ReserveBytes),
+        MeasureDisk = () => DiskGauge.Classify(Disk.GetFreeBytes(_options.DataDirectory), _options.Log.ReserveBytes),
         QuotaBytes = store.QuotaBytes,
         Machine = store,
         Peers = peers,
@@ -269,7 +269,7 @@ public sealed partial class SimulatedNode
         Logger = _logger,
     };
 
-    private PeerOptions OptionsOf(NodeStorage storage) => new()
+    private PeerOptions CreatePeerOptions(NodeStorage storage) => new()
     {
         ClusterId = storage.ClusterId,
         Self = Id,

@@ -9,7 +9,7 @@ public sealed class SimulatedRequest
 {
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly SimulatedNode _node;
-    private readonly NodeActors? _asked;
+    private readonly NodeActors? _receiver;
     private CommandResult? _result;
 
     private readonly long _minRevision;
@@ -19,11 +19,11 @@ public sealed class SimulatedRequest
     {
         _minRevision = minRevision;
         _node = node;
-        _asked = node.IsRunning ? node.Actors : null;
+        _receiver = node.IsRunning ? node.Actors : null;
         _payload = payload;
     }
 
-    internal Action? Ended { get; set; }
+    internal Action? Completed { get; set; }
 
     /// <summary>Whether the request has completed with a response or an error. It fails if the node stops first.</summary>
     public bool IsEnded => _result is not null || Error is not null;
@@ -37,14 +37,14 @@ public sealed class SimulatedRequest
     public string? Message { get; private set; }
 
     /// <summary>The value that a read returned, or null.</summary>
-    public string? Value => _result is null ? null : StoredText.ValueOf(_result);
+    public string? Value => _result is null ? null : StoredText.ReadValue(_result);
 
     internal IReplyTo ReplyTo => new Reply(this);
 
     /// <summary>Fails the request with an unknown outcome if the process that received it is no longer running.</summary>
-    internal void ConnectionLost()
+    internal void FailIfDisconnected()
     {
-        if (!IsEnded && (_asked is null || _node.Actors != _asked || !_node.IsRunning))
+        if (!IsEnded && (_receiver is null || _node.Actors != _receiver || !_node.IsRunning))
             Fail(QuorumError.OutcomeUnknown, $"{_node.Name} is gone");
     }
 
@@ -61,7 +61,7 @@ public sealed class SimulatedRequest
         }
 
         _result = result;
-        Ended?.Invoke();
+        Completed?.Invoke();
     }
 
     private void Fail(QuorumError error, string message)
@@ -69,14 +69,14 @@ public sealed class SimulatedRequest
         if (Error is not null) return;
         Core.Invariant.Check(_result is null, "a request was answered and failed");
         (Error, Message) = (error, message);
-        Ended?.Invoke();
+        Completed?.Invoke();
     }
 
     private sealed class Reply(SimulatedRequest request) : IReplyTo
     {
         public void Answer(CommandResult result) => request.Answer(result);
 
-        public void Show(IStateView view) => request.Answer(view.Query(request._payload));
+        public void AnswerFrom(IStateView view) => request.Answer(view.Query(request._payload));
 
         public void Fail(QuorumError error, string message) => request.Fail(error, message);
     }

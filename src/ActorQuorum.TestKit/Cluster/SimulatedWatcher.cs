@@ -16,23 +16,23 @@ internal sealed class SimulatedWatcher
 {
     private const int MaxChanges = 8;
     private const int DelayDoublings = 11;
-    private static readonly TimeSpan s_glance = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_maxGap = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan s_maxStay = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan s_maxConnectionTime = TimeSpan.FromSeconds(6);
     private static readonly (string Key, string End)[] s_ranges = [("k1", ""), ("k", "l"), ("k1", "k4"), ("k2", "\0")];
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly CommittedChanges _committed;
     private readonly WatchOptions _options;
     private TimeSpan _maxDelay;
-    private readonly List<KeyVersion> _read = [];
+    private readonly List<KeyVersion> _changes = [];
     private SimulatedNode? _node;
     private NodeActors? _actors;
     private Watch? _watch;
-    private TimeSpan _leavesAt;
-    private long _next = 1;
+    private TimeSpan _reconnectAt;
+    private long _nextRevision = 1;
     private int _delivered;
-    private bool _isHurried;
+    private bool _isCatchingUp;
 
     public SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
     {
@@ -45,20 +45,20 @@ internal sealed class SimulatedWatcher
         _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
     }
 
-    public bool IsUpToDate => Undelivered(long.MaxValue) is null;
+    public bool IsUpToDate => FindUndelivered(long.MaxValue) is null;
 
     /// <summary>Makes the watcher read quickly and stay on one member, which must then deliver all remaining changes.</summary>
-    public void Hurry()
+    public void StartCatchingUp()
     {
-        (_isHurried, _maxDelay, _leavesAt) = (true, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
+        (_isCatchingUp, _maxDelay, _reconnectAt) = (true, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
     }
 
-    public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_glance), Look);
+    public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
 
     /// <summary>Reconnects if the node has stopped or it is time to switch nodes.</summary>
-    private void Look()
+    private void CheckConnection()
     {
-        if (_node is null || _node.Actors != _actors || !_node.IsRunning || _cluster.Now >= _leavesAt) Connect();
+        if (_node is null || _node.Actors != _actors || !_node.IsRunning || _cluster.Now >= _reconnectAt) Connect();
         Start();
     }
 
@@ -66,15 +66,15 @@ internal sealed class SimulatedWatcher
     {
         _watch?.Dispose();
         _watch = null;
-        var nodes = _isHurried ? _cluster.Members : _cluster.Nodes;
+        var nodes = _isCatchingUp ? _cluster.Members : _cluster.Nodes;
         var node = nodes[(int)_random.Below(nodes.Count)];
         if (!node.IsRunning) return;
         (_node, _actors) = (node, node.Actors);
-        _leavesAt = _isHurried ? TimeSpan.MaxValue : _cluster.Now + _random.Between(s_glance, s_maxStay);
+        _reconnectAt = _isCatchingUp ? TimeSpan.MaxValue : _cluster.Now + _random.Between(s_checkInterval, s_maxConnectionTime);
         Watch? watch = null;
-        watch = _watch = node.Watches.Open(_options, _next, () => ReadLater(watch!));
+        watch = _watch = node.Watches.Open(_options, _nextRevision, () => ReadLater(watch!));
         ReadLater(watch);
-        _cluster.Reached.Watches++;
+        _cluster.Coverage.Watches++;
     }
 
     private void ReadLater(Watch watch) => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, _maxDelay), () =>
@@ -84,18 +84,18 @@ internal sealed class SimulatedWatcher
 
     private void Read(Watch watch)
     {
-        _read.Clear();
-        var state = watch.Read(_read, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
-        if (state == WatchState.Over) return;
+        _changes.Clear();
+        var state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
+        if (state == WatchState.Closed) return;
         if (state == WatchState.Compacted)
         {
             Restart(watch);
             return;
         }
 
-        foreach (var change in _read) Take(change, watch);
-        if (Undelivered(watch.Next) is { } missed) throw Broken($"missed {missed}, and continues at revision {watch.Next}");
-        _next = watch.Next;
+        foreach (var change in _changes) Verify(change, watch);
+        if (FindUndelivered(watch.Next) is { } missed) throw CreateViolation($"missed {missed}, and continues at revision {watch.Next}");
+        _nextRevision = watch.Next;
         if (state == WatchState.Behind) ReadLater(watch);
         else if (_random.Below(2) == 0) Wait(watch);
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
@@ -107,31 +107,31 @@ internal sealed class SimulatedWatcher
         if (watch == _watch && !watch.TryWait()) ReadLater(watch);
     }
 
-    private void Take(KeyVersion change, Watch watch)
+    private void Verify(KeyVersion change, Watch watch)
     {
-        var expected = Undelivered(long.MaxValue);
-        var (value, previous) = (change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null, watch.PreviousOf(change));
-        var got = new CommittedChange(
+        var expected = FindUndelivered(long.MaxValue);
+        var (value, previous) = (change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null, watch.GetPrevious(change));
+        var actual = new CommittedChange(
             change.ModRevision, Encoding.UTF8.GetString(change.Key), value,
             previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
-        if (got != expected) throw Broken($"got {got}, expected {expected}");
+        if (actual != expected) throw CreateViolation($"got {actual}, expected {expected}");
         _delivered++;
-        _cluster.Reached.Watched++;
+        _cluster.Coverage.Watched++;
     }
 
     /// <summary>Acts like a client that reads all keys again, and then watches from the revision of that read.</summary>
     private void Restart(Watch watch)
     {
         if (watch.Next >= watch.CompactedRevision)
-            throw Broken($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
-        _next = watch.CompactedRevision;
-        while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _next) _delivered++;
-        _cluster.Reached.WatchesCompacted++;
+            throw CreateViolation($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
+        _nextRevision = watch.CompactedRevision;
+        while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _nextRevision) _delivered++;
+        _cluster.Coverage.WatchesCompacted++;
         Connect();
     }
 
     /// <summary>Returns the next undelivered change in the range, if its revision is less than <paramref name="below"/>.</summary>
-    private CommittedChange? Undelivered(long below)
+    private CommittedChange? FindUndelivered(long below)
     {
         for (; _delivered < _committed.All.Count; _delivered++)
         {
@@ -147,8 +147,8 @@ internal sealed class SimulatedWatcher
         return null;
     }
 
-    private GuaranteeViolationException Broken(FormattableString what) => new(
+    private GuaranteeViolationException CreateViolation(FormattableString description) => new(
         "WatchesMissNothing",
         FormattableString.Invariant($"a watch of {Encoding.UTF8.GetString(_options.Keys.Start.Span)} on {_node!.Name} ")
-            + FormattableString.Invariant(what));
+            + FormattableString.Invariant(description));
 }

@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Cluster;
 internal static class StoredText
 {
     public static ReadOnlyMemory<byte> Put(string key, string value, long lease = 0) =>
-        Command.Encode(CommandKind.Put, PutOf(key, value, lease));
+        Command.Encode(CommandKind.Put, CreatePut(key, value, lease));
 
     public static ReadOnlyMemory<byte> Delete(string key) =>
         Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) });
@@ -35,14 +35,14 @@ internal static class StoredText
         return Command.Encode(CommandKind.Txn, new TxnRequest
         {
             Compare = { compare },
-            Success = { new RequestOp { RequestPut = PutOf(key, value) } },
+            Success = { new RequestOp { RequestPut = CreatePut(key, value) } },
         });
     }
 
     public static ReadOnlyMemory<byte> Compact(long revision) =>
         Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision });
 
-    public static string? ValueOf(CommandResult result)
+    public static string? ReadValue(CommandResult result)
     {
         var range = RangeResponse.Parser.ParseFrom(result.Payload.Span);
         return range.Kvs.Count == 0 ? null : range.Kvs[0].Value.ToStringUtf8();
@@ -53,7 +53,7 @@ internal static class StoredText
 
     public static bool HasDeleted(CommandResult result) => DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted > 0;
 
-    public static IReadOnlyDictionary<string, string> ContentOf(KeyValueStore store)
+    public static IReadOnlyDictionary<string, string> ReadContent(KeyValueStore store)
     {
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         var answer = store.View.Query(Command.Encode(CommandKind.Range, all));
@@ -61,6 +61,6 @@ internal static class StoredText
             kv => Encoding.UTF8.GetString(kv.Key.Span), kv => Encoding.UTF8.GetString(kv.Value.Span));
     }
 
-    private static PutRequest PutOf(string key, string value, long lease = 0) =>
+    private static PutRequest CreatePut(string key, string value, long lease = 0) =>
         new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value), Lease = lease };
 }

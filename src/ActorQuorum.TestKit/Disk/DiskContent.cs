@@ -29,7 +29,7 @@ internal sealed class DiskContent
     public void Prepare(int bytes) => _preparedEnd = Length + bytes;
 
     /// <summary>Makes the preallocated zeros part of the file, because only the crashed process knew where the data ended.</summary>
-    public void ShowPrepared()
+    public void ExposePreallocated()
     {
         if (_preparedEnd > Length) Append(new byte[_preparedEnd - Length]);
         _preparedEnd = 0;
@@ -55,7 +55,7 @@ internal sealed class DiskContent
     }
 
     /// <summary>Truncates the file, as an external program could.</summary>
-    public void Cut(long length)
+    public void Truncate(long length)
     {
         Length = (int)Math.Min(length, Length);
         _durableLength = Math.Min(_durableLength, Length);
@@ -65,7 +65,7 @@ internal sealed class DiskContent
         _durable.AsSpan(_durableLength).Clear();
     }
 
-    public void Crash(CrashMode mode, DiskRandom draws)
+    public void Crash(CrashMode mode, DiskRandom random)
     {
         switch (mode)
         {
@@ -75,18 +75,18 @@ internal sealed class DiskContent
                 Keep(Length);
                 break;
             case CrashMode.Tear:
-                Keep(_durableLength + draws.UpTo(Math.Max(0, Length - _durableLength)));
+                Keep(_durableLength + random.UpTo(Math.Max(0, Length - _durableLength)));
                 break;
             case CrashMode.Sectors:
                 int synced = _durableLength;
-                Keep(draws.Coin() ? Length : synced + draws.UpTo(Math.Max(0, Length - synced)));
-                LoseSectors(synced, draws);
+                Keep(random.NextBool() ? Length : synced + random.UpTo(Math.Max(0, Length - synced)));
+                LoseSectors(synced, random);
                 break;
         }
 
         _live = _durable.AsSpan(0, _durableLength).ToArray();
         Length = _dirtyFrom = _durableLength;
-        ShowPrepared();
+        ExposePreallocated();
         Flush();
     }
 
@@ -98,12 +98,12 @@ internal sealed class DiskContent
         _durableLength = Math.Max(_durableLength, length);
     }
 
-    private void LoseSectors(int synced, DiskRandom draws)
+    private void LoseSectors(int synced, DiskRandom random)
     {
         for (int at = synced; at < _durableLength;)
         {
             int next = Math.Min(_durableLength, ((at / SectorBytes) + 1) * SectorBytes);
-            if (draws.Coin())
+            if (random.NextBool())
                 _durable.AsSpan(at, next - at).Clear();
             at = next;
         }

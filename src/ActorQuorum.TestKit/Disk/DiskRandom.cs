@@ -5,10 +5,10 @@ internal sealed class DiskRandom(ulong seed)
 {
     private ulong _state = seed;
 
-    /// <summary>Returns a number from 0 to <paramref name="most"/>, inclusive.</summary>
-    public int UpTo(int most) => (int)(Next() % ((ulong)most + 1));
+    /// <summary>Returns a number from 0 to <paramref name="max"/>, inclusive.</summary>
+    public int UpTo(int max) => (int)(Next() % ((ulong)max + 1));
 
-    public bool Coin() => (Next() & 1) == 0;
+    public bool NextBool() => (Next() & 1) == 0;
 
     private ulong Next()
     {

@@ -5,16 +5,16 @@ using ActorQuorum.Log;
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>Records what was written to a node's log and flushed, so that invariants need not trust the node.</summary>
-internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<TimeSpan> now) : ILogStore
+internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<TimeSpan> now) : ILogStore
 {
-    private readonly List<Persist> _written = [];
+    private readonly List<PersistRequest> _written = [];
     private long _flushedBytes;
-    private long _statedBytes;
+    private long _pendingMarkedBytes;
     private long _batchStart;
-    private readonly List<long> _terms = [.. found.Entries.Select(entry => entry.Term)];
-    private LogBase _base = found.Base;
+    private readonly List<long> _terms = [.. recovered.Entries.Select(entry => entry.Term)];
+    private LogBase _base = recovered.Base;
 
-    public HardState State { get; private set; } = found.State;
+    public HardState State { get; private set; } = recovered.State;
 
     public long LastIndex => _base.Index + _terms.Count;
 
@@ -37,18 +37,18 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
     /// <summary>
     /// The last index that must exist after a crash. A truncation that was written but not flushed may have reached the disk.
     /// </summary>
-    public long CertainIndex =>
+    public long GuaranteedIndex =>
         _written.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)
             .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
             .Append(LastIndex).Min();
 
     /// <summary>Whether an entry with this term is durable at this index. Entries before the base are in a snapshot.</summary>
-    public bool Holds(long index, long term) =>
+    public bool Contains(long index, long term) =>
         index < _base.Index || (index <= LastIndex && (index == _base.Index ? _base.Term : _terms[(int)(index - _base.Index - 1)]) == term);
 
-    public void Write(IReadOnlyList<Persist> batch)
+    public void Write(IReadOnlyList<PersistRequest> batch)
     {
-        _statedBytes = _flushedBytes;
+        _pendingMarkedBytes = _flushedBytes;
         _batchStart = inner.SizeBytes;
 
         // Record the batch first, because part of a failed write may still reach the disk.
@@ -60,29 +60,29 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
     {
         inner.Flush();
         if (_written.Count > 0) (LastBatch, LastBatchFlush) = ((_batchStart, inner.SizeBytes), now());
-        foreach (var persist in _written) Note(persist);
+        foreach (var persist in _written) Apply(persist);
         _written.Clear();
-        MarkedBytes = _statedBytes;
+        MarkedBytes = _pendingMarkedBytes;
         _flushedBytes = inner.SizeBytes;
     }
 
-    public void Mark()
+    public void WriteSyncMark()
     {
-        _statedBytes = _flushedBytes;
-        inner.Mark();
+        _pendingMarkedBytes = _flushedBytes;
+        inner.WriteSyncMark();
     }
 
-    public Action? TakeTrim()
+    public Action? TakeTrimJob()
     {
         var before = inner.SizeBytes;
-        var trim = inner.TakeTrim();
+        var trim = inner.TakeTrimJob();
 
         // Offsets are relative to the first remaining segment.
-        var given = before - inner.SizeBytes;
-        MarkedBytes -= given;
-        _flushedBytes -= given;
-        _statedBytes -= given;
-        LastBatch = (LastBatch.Start - given, LastBatch.End - given);
+        var trimmedBytes = before - inner.SizeBytes;
+        MarkedBytes -= trimmedBytes;
+        _flushedBytes -= trimmedBytes;
+        _pendingMarkedBytes -= trimmedBytes;
+        LastBatch = (LastBatch.Start - trimmedBytes, LastBatch.End - trimmedBytes);
         return trim;
     }
 
@@ -90,19 +90,19 @@ internal sealed class RecordedLog(ILogStore inner, DurableState found, Func<Time
 
     public void Dispose() => inner.Dispose();
 
-    private void Note(Persist persist)
+    private void Apply(PersistRequest persist)
     {
         State = persist.State ?? State;
-        if (persist.Base is { } place)
+        if (persist.Base is { } newBase)
         {
-            _terms.RemoveRange(0, place.IsReset ? _terms.Count : (int)(place.Index - _base.Index));
-            _base = place;
+            _terms.RemoveRange(0, newBase.IsReset ? _terms.Count : (int)(newBase.Index - _base.Index));
+            _base = newBase;
         }
 
         if (persist.TruncateFrom > 0)
         {
-            var kept = (int)(persist.TruncateFrom - 1 - _base.Index);
-            _terms.RemoveRange(kept, _terms.Count - kept);
+            var keptCount = (int)(persist.TruncateFrom - 1 - _base.Index);
+            _terms.RemoveRange(keptCount, _terms.Count - keptCount);
         }
 
         foreach (var entry in persist.Entries) _terms.Add(entry.Term);

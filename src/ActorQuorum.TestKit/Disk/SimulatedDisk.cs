@@ -11,7 +11,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     /// <summary>The size of the disk. It can change while a node is running, as on a shared disk.</summary>
     public long CapacityBytes { get; set; } = capacityBytes;
 
-    private readonly DiskRandom _draws = new(seed);
+    private readonly DiskRandom _random = new(seed);
     private readonly SortedSet<string> _directories = new(StringComparer.Ordinal);
     private readonly List<NameChange> _unsyncedNames = [];
     private readonly HashSet<string> _locks = [];
@@ -31,7 +31,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public void FailNextFlush() => _failNextFlush = true;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>
-    public void ForgetFaults() => (_failNextFlush, _writableBytes, _stepsLeft) = (false, long.MaxValue, int.MaxValue);
+    public void CancelFaults() => (_failNextFlush, _writableBytes, _stepsLeft) = (false, long.MaxValue, int.MaxValue);
 
     public void FailWritesAfter(long bytes) => _writableBytes = bytes;
 
@@ -40,7 +40,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void FlipBit(string path, long offset, int bit = 0) => _names[path].FlipBit(offset, bit);
 
-    public void Cut(string path, long length) => _names[path].Cut(length);
+    public void Truncate(string path, long length) => _names[path].Truncate(length);
 
     public IReadOnlyList<(string Path, int Length)> FilesUnder(string directory) =>
         [.. _names.Where(name => Path.GetDirectoryName(name.Key) == directory).Select(name => (name.Key, name.Value.Length))];
@@ -52,26 +52,26 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         _boots++;
         _locks.Clear();
-        ForgetFaults();
+        CancelFaults();
         if (mode == CrashMode.ProcessOnly)
         {
             foreach (DiskContent content in _names.Values)
-                content.ShowPrepared();
+                content.ExposePreallocated();
             return;
         }
 
-        int kept = mode switch
+        int survivingCount = mode switch
         {
             CrashMode.LoseUnsynced => 0,
             CrashMode.KeepAll => _unsyncedNames.Count,
-            _ => _draws.UpTo(_unsyncedNames.Count),
+            _ => _random.UpTo(_unsyncedNames.Count),
         };
-        foreach (NameChange change in _unsyncedNames.Take(kept))
+        foreach (NameChange change in _unsyncedNames.Take(survivingCount))
             change.Apply(_durableNames);
         _unsyncedNames.Clear();
         _names = new SortedDictionary<string, DiskContent>(_durableNames, StringComparer.Ordinal);
         foreach (DiskContent content in _names.Values)
-            content.Crash(mode, _draws);
+            content.Crash(mode, _random);
     }
 
     /// <summary>Creates a disk from an <see cref="Image"/>, so that a test can try many faults on the same files.</summary>
@@ -148,7 +148,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         _unsyncedNames.RemoveAll(change => change.Directory == directory);
     }
 
-    public long FreeBytes(string directory) => CapacityBytes - UsedBytes;
+    public long GetFreeBytes(string directory) => CapacityBytes - UsedBytes;
 
     public IDisposable? TryLock(string path) => _locks.Add(path) ? new Lock(this, path) : null;
 
@@ -158,11 +158,11 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         _unsyncedNames.Add(change);
     }
 
-    private void Step(string what)
+    private void Step(string operation)
     {
         Steps++;
         if (_stepsLeft == 0)
-            throw new IOException($"The power is off: cannot {what}.");
+            throw new IOException($"The power is off: cannot {operation}.");
         if (_stepsLeft != int.MaxValue)
             _stepsLeft--;
     }
@@ -203,32 +203,32 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Append(ReadOnlySpan<byte> bytes)
         {
-            ThrowIfGone();
+            ThrowIfClosed();
             disk.Step("write " + path);
-            long fits = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.FreeBytes(path)));
-            content.Append(bytes[..(int)fits]);
+            long bytesWritten = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.GetFreeBytes(path)));
+            content.Append(bytes[..(int)bytesWritten]);
             if (disk._writableBytes != long.MaxValue)
-                disk._writableBytes -= fits;
-            if (fits < bytes.Length)
+                disk._writableBytes -= bytesWritten;
+            if (bytesWritten < bytes.Length)
                 throw disk._writableBytes == 0 ? new IOException($"Writing {path} failed.") : new DiskFullException(path);
         }
 
-        public void Prepare(int bytes)
+        public void Preallocate(int bytes)
         {
-            ThrowIfGone();
+            ThrowIfClosed();
             disk.Step("prepare " + path);
-            if (disk.FreeBytes(path) > bytes) content.Prepare(bytes);
+            if (disk.GetFreeBytes(path) > bytes) content.Prepare(bytes);
         }
 
         public void Trim()
         {
-            ThrowIfGone();
+            ThrowIfClosed();
             content.Prepare(0);
         }
 
         public int Read(long offset, Span<byte> into)
         {
-            ThrowIfGone();
+            ThrowIfClosed();
             ReadOnlySpan<byte> rest = content.Live[(int)Math.Min(offset, content.Length)..];
             rest = rest[..Math.Min(rest.Length, into.Length)];
             rest.CopyTo(into);
@@ -237,7 +237,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Flush()
         {
-            ThrowIfGone();
+            ThrowIfClosed();
             disk.Step("flush " + path);
             if (disk._failNextFlush)
             {
@@ -251,7 +251,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Dispose() => _isClosed = true;
 
-        private void ThrowIfGone()
+        private void ThrowIfClosed()
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
             if (_boot != disk._boots)

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// <content>Disk and memory faults.</content>
 internal sealed partial class FaultActions
 {
-    private const int MinLogBytesToRot = 4096;
+    private const int MinLogBytesToDamage = 4096;
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan IsolationTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WipePause = TimeSpan.FromSeconds(3);
@@ -48,7 +48,7 @@ internal sealed partial class FaultActions
         }
 
         after(IsolationTime, () => DamageLog(node));
-        Disturb(() => cluster.Isolate(node), IsolationTime);
+        BeginNetworkFault(() => cluster.Isolate(node), IsolationTime);
     }
 
     /// <summary>Crashes a node and corrupts its log. The node must refuse to start, because it has lost acknowledged entries.</summary>
@@ -58,21 +58,21 @@ internal sealed partial class FaultActions
         var segments = node.Disk.FilesUnder(node.LogDirectory);
         if (segments.Count == 0) return;
         var (path, length) = segments[(int)random.Below(segments.Count)];
-        if (length < MinLogBytesToRot) return;
+        if (length < MinLogBytesToDamage) return;
         var (offset, bit) = (random.Below(length / 4), (int)random.Below(8));
 
         // All segments except the last are known to be durable.
         if (path == segments[^1].Path)
         {
-            var witness = node.RecordedLog!;
-            var earlierBytes = witness.SizeBytes - length;
+            var recordedLog = node.RecordedLog!;
+            var earlierBytes = recordedLog.SizeBytes - length;
             if (IsIdle(node))
             {
                 // Even the last batch has a mark.
-                var start = Math.Max(witness.LastBatch.Start - earlierBytes, 0);
-                offset = start + offset % (witness.LastBatch.End - earlierBytes - start);
+                var start = Math.Max(recordedLog.LastBatch.Start - earlierBytes, 0);
+                offset = start + offset % (recordedLog.LastBatch.End - earlierBytes - start);
             }
-            else if (offset + earlierBytes >= witness.MarkedBytes)
+            else if (offset + earlierBytes >= recordedLog.MarkedBytes)
             {
                 // After the last mark, corruption looks like an incomplete write (docs/storage.md). With a large batch, most of
                 // the log can lie after that mark.
@@ -89,7 +89,7 @@ internal sealed partial class FaultActions
         }
         catch (IOException)
         {
-            cluster.Reached.DamageRefused++;
+            cluster.Coverage.DamageRefused++;
             LoseDisk(node);
             after(WipePause, () => StartNode(node));
             return;
@@ -128,6 +128,6 @@ internal sealed partial class FaultActions
         if (node.Identity is { IsJoining: false, Members.Count: 1 }) cluster.PrepareToJoin(node);
     }
 
-    private bool MayLoseDisk(SimulatedNode lost) =>
-        cluster.Members.Count > 2 && !IsDown(lost) && lost.IsRunning && !lost.IsAway && cluster.MayLoseDisk;
+    private bool MayLoseDisk(SimulatedNode node) =>
+        cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.MayLoseDisk;
 }

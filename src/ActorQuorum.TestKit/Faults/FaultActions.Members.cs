@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// <content>Faults during a membership change.</content>
 internal sealed partial class FaultActions
 {
-    private static readonly TimeSpan ChangesInterrupted = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan InterruptionPeriod = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan MaxHeadStart = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
@@ -15,7 +15,7 @@ internal sealed partial class FaultActions
     /// </summary>
     private void InterruptChanges(TimeSpan duration)
     {
-        var end = cluster.Now + ChangesInterrupted;
+        var end = cluster.Now + InterruptionPeriod;
         cluster.Invariants.JointConfigurationReceived = () =>
         {
             if (cluster.Now < end && random.Below(5) == 0) after(random.Between(TimeSpan.Zero, MaxHeadStart), () => Interrupt(duration));
@@ -28,13 +28,13 @@ internal sealed partial class FaultActions
     private void Interrupt(TimeSpan duration)
     {
         if (cluster.Leader is not { } leader || leader.Core.Membership is not { IsJoint: true } members) return;
-        var isOfNew = random.Below(2) == 0;
-        var (some, others) = isOfNew ? (members.Voters, members.Outgoing) : (members.Outgoing, members.Voters);
-        var side = some.Select(voter => voter.Id).Where(id => id != leader.Id)
-            .OrderBy(id => others.Any(other => other.Id == id)).Take((some.Length / 2) + 1).ToHashSet();
+        var favorsNewVoters = random.Below(2) == 0;
+        var (favoredVoters, otherVoters) = favorsNewVoters ? (members.Voters, members.Outgoing) : (members.Outgoing, members.Voters);
+        var side = favoredVoters.Select(voter => voter.Id).Where(id => id != leader.Id)
+            .OrderBy(id => otherVoters.Any(other => other.Id == id)).Take((favoredVoters.Length / 2) + 1).ToHashSet();
         if (random.Below(2) == 0) TakeDown(leader, CrashMode.ProcessOnly, duration);
         var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id))
             .Select(group => group.Select(node => node.Name).ToArray()).ToArray();
-        Disturb(() => cluster.Partition(sides), duration);
+        BeginNetworkFault(() => cluster.Partition(sides), duration);
     }
 }

@@ -13,7 +13,7 @@ internal sealed partial class FaultActions
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
         if (!MayLoseDisk(node) || !node.IsDurable) return;
-        StopForWork(node);
+        StopForMaintenance(node);
         cluster.Reset(node);
         after(duration, () => StartNode(node));
     }
@@ -22,26 +22,26 @@ internal sealed partial class FaultActions
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
         if (!MayLoseDisk(node) || !node.IsDurable || node.DurableIndex == 0) return;
-        StopForWork(node);
-        var life = new SoloRun(cluster, random, after, cluster.MakeSolo(node));
-        _soloRuns.Add(life);
-        life.Begin();
+        StopForMaintenance(node);
+        var soloRun = new SoloRun(cluster, random, after, cluster.MakeSolo(node));
+        _soloRuns.Add(soloRun);
+        soloRun.Begin();
         after(duration * 2, () =>
         {
-            _soloRuns.Remove(life);
-            StartNode(life.Return());
+            _soloRuns.Remove(soloRun);
+            StartNode(soloRun.Rejoin());
         });
     }
 
     /// <summary>Returns all solo nodes to their clusters before the final checks.</summary>
     private void EndSoloRuns()
     {
-        foreach (var life in _soloRuns) life.Return();
+        foreach (var soloRun in _soloRuns) soloRun.Rejoin();
         _soloRuns.Clear();
     }
 
     /// <summary>Stops the node and frees disk space, so that its data directory can be modified.</summary>
-    private void StopForWork(SimulatedNode node)
+    private void StopForMaintenance(SimulatedNode node)
     {
         _down.Add(node.Number);
         cluster.Crash(node, (CrashMode)random.Below(CrashModes));

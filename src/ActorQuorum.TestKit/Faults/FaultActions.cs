@@ -12,9 +12,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private const int LatencyDoublings = 9;
     private const int MinTurnDelayMilliseconds = 10;
     private const int TurnDelayDoublings = 4;
-    private const int MaxDazeMilliseconds = 1000;
+    private const int MaxExtraIsolationMilliseconds = 1000;
     private const int MaxHandOverMilliseconds = 400;
-    private const int MaxLastWordMilliseconds = 300;
+    private const int MaxKillDelayMilliseconds = 300;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private readonly SortedSet<int> _down = [];
 
@@ -26,7 +26,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
 
     public void Begin(FaultKind fault, SimulatedNode node, TimeSpan duration)
     {
-        cluster.Reached.Faults++;
+        cluster.Coverage.Faults++;
         if (fault is FaultKind.Pause or FaultKind.SlowDisk or FaultKind.FullDisk or FaultKind.Starvation)
             _delayedUntil[node.Number] = new[] { cluster.Now + duration, _delayedUntil.GetValueOrDefault(node.Number) }.Max();
         switch (fault)
@@ -35,12 +35,12 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.PowerLoss: Kill(node, (CrashMode)(1 + random.Below(4)), duration); break;
             case FaultKind.Partition: Split(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
-            case FaultKind.Loss: Disturb(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
-            case FaultKind.Duplication: Disturb(() => cluster.Network.DoubledPerThousand = (int)random.Below(200), duration); break;
+            case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
+            case FaultKind.Duplication: BeginNetworkFault(() => cluster.Network.DuplicatedPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Delay:
-                Disturb(() => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
+                BeginNetworkFault(() => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
                 break;
-            case FaultKind.Reordering: Disturb(() => cluster.Network.OvertakenPerThousand = (int)random.Below(200), duration); break;
+            case FaultKind.Reordering: BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
             case FaultKind.SlowDisk: SlowDown(node, duration); break;
             case FaultKind.FlushFailure: if (node.IsRunning) cluster.FailNextFlush(node); break;
@@ -50,7 +50,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.DamageLog: DamageLog(node, duration); break;
             case FaultKind.Reset: Reset(node, duration); break;
             case FaultKind.Solo: MakeSolo(node, duration); break;
-            case FaultKind.Starvation: FillDiskOf(node, duration); break;
+            case FaultKind.Starvation: Starve(node, duration); break;
             case FaultKind.HandOver: if (node.IsRunning) cluster.HandOver(node); break;
             case FaultKind.InterruptedChange: InterruptChanges(duration); break;
             case FaultKind.FlipBit: FlipBit(node); break;
@@ -69,8 +69,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             node.ClockDriftPerMillion = 0;
             node.MaxTurnDelay = TimeSpan.Zero;
             cluster.FillDisk(node, long.MaxValue);
-            node.Disk.ForgetFaults();
-            if (node.IsAway || (node.IsRunning && !IsDown(node))) continue;
+            node.Disk.CancelFaults();
+            if (node.IsOutOfService || (node.IsRunning && !IsDown(node))) continue;
             if (node.HasProcess) cluster.Crash(node, CrashMode.ProcessOnly);
             cluster.Restart(node);
         }
@@ -79,8 +79,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// <summary>Kills a process and schedules its restart.</summary>
     public void TakeDown(SimulatedNode node, CrashMode mode, TimeSpan duration)
     {
-        if (node.IsAway || !_down.Add(node.Number)) return;
-        if (node.IsRunning && node.Core.Log.DurableIndex < node.Core.Log.LastIndex) cluster.Reached.CrashesMidWrite++;
+        if (node.IsOutOfService || !_down.Add(node.Number)) return;
+        if (node.IsRunning && node.Core.Log.DurableIndex < node.Core.Log.LastIndex) cluster.Coverage.CrashesMidWrite++;
         cluster.Crash(node, mode);
         after(duration, () => StartNode(node));
     }
@@ -97,7 +97,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
 
         node.DiskLatency = DiskLatency.Slow;
-        after(TimeSpan.FromMilliseconds(random.Below(MaxLastWordMilliseconds)), () =>
+        after(TimeSpan.FromMilliseconds(random.Below(MaxKillDelayMilliseconds)), () =>
         {
             node.DiskLatency = DiskLatency.Fast;
             TakeDown(node, mode, duration);
@@ -112,7 +112,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     {
         cluster.Pause(node, duration);
         if (random.Below(2) == 0)
-            Disturb(() => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxDazeMilliseconds)));
+            BeginNetworkFault(() => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxExtraIsolationMilliseconds)));
     }
 
     /// <summary>Stops a node gracefully. If its disk is too slow, the scheduled restart interrupts the shutdown.</summary>
@@ -135,7 +135,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         try
         {
             if (node.HasProcess) cluster.Crash(node, CrashMode.ProcessOnly);
-            if (!node.IsAway) cluster.Restart(node);
+            if (!node.IsOutOfService) cluster.Restart(node);
             _down.Remove(node.Number);
         }
         catch (DiskFullException)
@@ -150,30 +150,30 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private void Split(SimulatedNode node, TimeSpan duration)
     {
         var isMinority = random.Below(2) == 0;
-        var room = (cluster.Nodes.Count - 1) / 2 - 1;
-        bool StaysWithStruck(SimulatedNode other) =>
-            other == node || (random.Below(2) == 0 && (!isMinority || room-- > 0));
-        var sides = cluster.Nodes.GroupBy(StaysWithStruck).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
-        Disturb(() => cluster.Partition(sides), duration);
+        var minoritySlots = (cluster.Nodes.Count - 1) / 2 - 1;
+        bool IsOnTargetSide(SimulatedNode other) =>
+            other == node || (random.Below(2) == 0 && (!isMinority || minoritySlots-- > 0));
+        var sides = cluster.Nodes.GroupBy(IsOnTargetSide).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
+        BeginNetworkFault(() => cluster.Partition(sides), duration);
     }
 
     private void CutOneWay(SimulatedNode node, TimeSpan duration) =>
-        Disturb(() => cluster.CutOneWay(node, cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]), duration);
+        BeginNetworkFault(() => cluster.CutOneWay(node, cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]), duration);
 
     /// <summary>
     /// Starts a network fault. When its duration has elapsed, the whole network heals, which also ends overlapping faults.
     /// </summary>
-    private void Disturb(Action begin, TimeSpan duration)
+    private void BeginNetworkFault(Action begin, TimeSpan duration)
     {
         begin();
         after(duration, () =>
         {
             cluster.Heal();
-            cluster.Reached.PartitionsHealed++;
+            cluster.Coverage.PartitionsHealed++;
         });
     }
 
-    private void FillDiskOf(SimulatedNode node, TimeSpan duration)
+    private void Starve(SimulatedNode node, TimeSpan duration)
     {
         node.MaxTurnDelay = TimeSpan.FromMilliseconds(MinTurnDelayMilliseconds << (int)random.Below(TurnDelayDoublings));
         after(duration, () => node.MaxTurnDelay = TimeSpan.Zero);

@@ -14,7 +14,7 @@ internal sealed class MemberChanges
     private const int MinVoters = 3;
     private const int MaxVoters = 7;
     private const int MaxNodes = 12;
-    private static readonly TimeSpan MaxBreak = TimeSpan.FromSeconds(1.2);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1.2);
     private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(6);
     private readonly SimulatedCluster _cluster;
@@ -25,15 +25,15 @@ internal sealed class MemberChanges
     {
         _cluster = cluster;
         _random = new(seed ^ 0x3E3B_E25C_11A6_6E55);
-        After(_random.Between(MaxBreak, MaxBreak * 2), Act);
+        After(_random.Between(MaxPause, MaxPause * 2), MakeNextChange);
     }
 
     public void Stop() => _isStopped = true;
 
-    private void Act()
+    private void MakeNextChange()
     {
         if (_cluster.Leader is { } leader) Change(leader.Core.Membership);
-        After(_random.Between(TimeSpan.Zero, MaxBreak), Act);
+        After(_random.Between(TimeSpan.Zero, MaxPause), MakeNextChange);
     }
 
     private void Change(Membership members)
@@ -42,7 +42,7 @@ internal sealed class MemberChanges
         {
             case 0 or 1 or 2: Grow(members); break;
             case 3 or 4: Shrink(members); break;
-            case 5: Learn(members); break;
+            case 5: AddLearner(members); break;
             case 6: Promote(members); break;
             default: AskForInvalidChange(members); break;
         }
@@ -52,18 +52,18 @@ internal sealed class MemberChanges
     private void Grow(Membership members)
     {
         if (members.Voters.Length >= MaxVoters) return;
-        var newcomers = NonMembers(members, 1 + (int)_random.Below(2));
+        var newcomers = ChooseNonMembers(members, 1 + (int)_random.Below(2));
         if (newcomers.Count == 0) return;
-        Ask(new AttachMembers(SimulatedCluster.NewcomersOf(newcomers), _random.Between(MaxStartDelay, MaxTimeout)));
-        foreach (var newcomer in newcomers) StartSometime(newcomer);
+        Ask(new AttachMembers(SimulatedCluster.ToNewcomers(newcomers), _random.Between(MaxStartDelay, MaxTimeout)));
+        foreach (var newcomer in newcomers) MaybeStartLater(newcomer);
     }
 
-    private void Learn(Membership members)
+    private void AddLearner(Membership members)
     {
-        var newcomers = NonMembers(members, 1);
+        var newcomers = ChooseNonMembers(members, 1);
         if (newcomers.Count == 0) return;
-        Ask(new AddLearners(SimulatedCluster.NewcomersOf(newcomers)));
-        foreach (var newcomer in newcomers) StartSometime(newcomer);
+        Ask(new AddLearners(SimulatedCluster.ToNewcomers(newcomers)));
+        foreach (var newcomer in newcomers) MaybeStartLater(newcomer);
     }
 
     private void Promote(Membership members)
@@ -78,17 +78,17 @@ internal sealed class MemberChanges
     /// </summary>
     private void Shrink(Membership members)
     {
-        var gone = members.Members[(int)_random.Below(members.Members.Length)];
-        if (_random.Below(2) == 0 && _cluster.Leader is { } leader && members.Find(leader.Id) is { } leading) gone = leading;
-        if (!gone.IsLearner && (members.Voters.Length <= MinVoters || HasLostDisk(members, gone.Id))) return;
-        Ask(new DetachMembers([gone.Id]));
+        var target = members.Members[(int)_random.Below(members.Members.Length)];
+        if (_random.Below(2) == 0 && _cluster.Leader is { } leader && members.Find(leader.Id) is { } leaderMember) target = leaderMember;
+        if (!target.IsLearner && (members.Voters.Length <= MinVoters || HasLostDisk(members, target.Id))) return;
+        Ask(new DetachMembers([target.Id]));
 
         // Half of the removed processes are stopped later. The rest keep running as non-members.
-        if (NodeOf(gone.Id) is not { } node || _random.Below(2) == 0) return;
+        if (FindNode(target.Id) is not { } node || _random.Below(2) == 0) return;
         After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
         {
             if (!node.IsRunning || IsMember(node)) return;
-            node.IsAway = true;
+            node.IsOutOfService = true;
             _cluster.Crash(node);
         });
     }
@@ -103,39 +103,39 @@ internal sealed class MemberChanges
     private void Ask(MembershipChange change)
     {
         var nodes = _cluster.Nodes;
-        var asked = nodes[(int)_random.Below(nodes.Count)];
-        if (asked.IsRunning) _cluster.Change(asked, change);
+        var node = nodes[(int)_random.Below(nodes.Count)];
+        if (node.IsRunning) _cluster.Change(node, change);
     }
 
-    private List<SimulatedNode> NonMembers(Membership members, int count)
+    private List<SimulatedNode> ChooseNonMembers(Membership members, int count)
     {
-        var strangers = _cluster.Nodes.Where(node => members.Find(node.Id) is null).ToList();
-        while (strangers.Count < count && _cluster.Nodes.Count < MaxNodes) strangers.Add(_cluster.Add());
-        while (strangers.Count > count) strangers.RemoveAt((int)_random.Below(strangers.Count));
-        return strangers;
+        var nonMembers = _cluster.Nodes.Where(node => members.Find(node.Id) is null).ToList();
+        while (nonMembers.Count < count && _cluster.Nodes.Count < MaxNodes) nonMembers.Add(_cluster.Add());
+        while (nonMembers.Count > count) nonMembers.RemoveAt((int)_random.Below(nonMembers.Count));
+        return nonMembers;
     }
 
     /// <summary>Starts a new node after a random time, or never. A node that ran before has its old disk or an empty one.</summary>
-    private void StartSometime(SimulatedNode node)
+    private void MaybeStartLater(SimulatedNode node)
     {
         if (_random.Below(6) == 0) return;
         After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
         {
-            if (!node.IsAway || node.SoloNode is not null) return;
+            if (!node.IsOutOfService || node.SoloNode is not null) return;
             if (node.Incarnation == 0 || _random.Below(2) == 0)
             {
                 _cluster.Join(node);
                 return;
             }
 
-            node.IsAway = false;
+            node.IsOutOfService = false;
             Restart(node);
         });
     }
 
     private void Restart(SimulatedNode node)
     {
-        if (node.IsAway || node.IsRunning) return;
+        if (node.IsOutOfService || node.IsRunning) return;
         try
         {
             if (node.HasProcess) _cluster.Crash(node);
@@ -145,17 +145,17 @@ internal sealed class MemberChanges
         {
             // Starting a node also needs disk space. Retry until there is enough.
             _cluster.Crash(node);
-            After(MaxBreak, () => Restart(node));
+            After(MaxPause, () => Restart(node));
         }
     }
 
     /// <summary>Whether any voter has lost its disk. The voter being removed is ignored if it is running solo.</summary>
-    private bool HasLostDisk(Membership members, MemberId gone) => members.Voters.Select(voter => NodeOf(voter.Id)).Any(
-        node => node is not { IsDiskBound: true } && (node?.SoloNode is null || node.Id != gone));
+    private bool HasLostDisk(Membership members, MemberId removedId) => members.Voters.Select(voter => FindNode(voter.Id)).Any(
+        node => node is not { IsDiskBound: true } && (node?.SoloNode is null || node.Id != removedId));
 
     private bool IsMember(SimulatedNode node) => _cluster.Leader is not { } leader || leader.Core.Membership.Find(node.Id) is not null;
 
-    private SimulatedNode? NodeOf(MemberId id) => _cluster.Nodes.FirstOrDefault(node => node.Id == id);
+    private SimulatedNode? FindNode(MemberId id) => _cluster.Nodes.FirstOrDefault(node => node.Id == id);
 
     private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>
     {

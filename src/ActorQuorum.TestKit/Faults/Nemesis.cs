@@ -12,8 +12,8 @@ namespace ActorQuorum.TestKit.Faults;
 internal sealed class Nemesis
 {
     private const int WeightDoublings = 4;
-    private static readonly TimeSpan MaxBreak = TimeSpan.FromSeconds(1.5);
-    private static readonly TimeSpan MaxFault = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan MaxFaultDuration = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(100);
     private readonly SimulatedCluster _cluster;
@@ -40,7 +40,7 @@ internal sealed class Nemesis
         _totalWeight = _weighted.Sum(fault => fault.Weight);
         After(TimeSpan.Zero, StartFault);
         After(Round, RestartStopped);
-        After(CheckPeriod, Watch);
+        After(CheckPeriod, CheckForNewLeader);
     }
 
     public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>()];
@@ -48,7 +48,7 @@ internal sealed class Nemesis
     public ImmutableArray<FaultKind> Faults => [.. _weighted.Select(fault => fault.Kind)];
 
     /// <summary>Returns the relative frequency of a fault with this seed: 1, 2, 4 or 8, or 0 if the fault is disabled.</summary>
-    public int WeightOf(FaultKind fault) => _weighted.Where(weighted => weighted.Kind == fault).Sum(weighted => weighted.Weight);
+    public int GetWeight(FaultKind fault) => _weighted.Where(weighted => weighted.Kind == fault).Sum(weighted => weighted.Weight);
 
     /// <summary>Ends all faults: the network, the disks and the clocks work again, and every node runs.</summary>
     public void Stop()
@@ -60,42 +60,42 @@ internal sealed class Nemesis
     private void StartFault()
     {
         if (_isStopped || _weighted.IsEmpty) return;
-        _actions.Begin(RandomFault(), Choose(), _random.Between(Round, MaxFault));
-        After(_random.Between(Round / 2, MaxBreak), StartFault);
+        _actions.Begin(RandomFault(), ChooseNode(), _random.Between(Round, MaxFaultDuration));
+        After(_random.Between(Round / 2, MaxPause), StartFault);
     }
 
     private static bool LosesDisk(FaultKind fault) => fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo;
 
     private FaultKind RandomFault()
     {
-        var drawn = _random.Below(_totalWeight);
+        var remainingWeight = _random.Below(_totalWeight);
         foreach (var (fault, weight) in _weighted)
-            if ((drawn -= weight) < 0)
+            if ((remainingWeight -= weight) < 0)
                 return fault;
         throw new InvariantViolationException($"the sum of the weights exceeds {_totalWeight}");
     }
 
     /// <summary>Chooses a node. Half of the faults target the leader if there is one, because this finds more bugs.</summary>
-    private SimulatedNode Choose()
+    private SimulatedNode ChooseNode()
     {
         var nodes = _cluster.Nodes;
-        var any = nodes[(int)_random.Below(nodes.Count)];
-        return _random.Below(2) == 0 ? any : nodes.FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader) ?? any;
+        var randomNode = nodes[(int)_random.Below(nodes.Count)];
+        return _random.Below(2) == 0 ? randomNode : nodes.FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader) ?? randomNode;
     }
 
     /// <summary>Polls for a new leader, and sometimes injects a fault before that leader has committed its first entry.</summary>
-    private void Watch()
+    private void CheckForNewLeader()
     {
         if (_isStopped) return;
-        var elections = _cluster.Reached.Elections;
+        var elections = _cluster.Coverage.Elections;
         if (elections > _seenElections && !_weighted.IsEmpty && _random.Below(3) == 0)
         {
             var fault = RandomFault();
-            if (!LosesDisk(fault)) _actions.Begin(fault, Choose(), _random.Between(Round, MaxFault));
+            if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(Round, MaxFaultDuration));
         }
 
         _seenElections = elections;
-        After(CheckPeriod, Watch);
+        After(CheckPeriod, CheckForNewLeader);
     }
 
     /// <summary>Restarts nodes that have stopped themselves, after closing their connections.</summary>
@@ -104,7 +104,7 @@ internal sealed class Nemesis
         if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
             if (!node.IsRunning && node.Failure is not null && !_actions.IsDown(node))
-                _actions.TakeDown(node, CrashMode.LoseUnsynced, _random.Between(Round, MaxFault));
+                _actions.TakeDown(node, CrashMode.LoseUnsynced, _random.Between(Round, MaxFaultDuration));
         After(Round, RestartStopped);
     }
 

@@ -11,25 +11,25 @@ namespace ActorQuorum.TestKit.Faults;
 /// Drives a solo node, which becomes leader, serves its own clients, crashes, restarts and is finally reset. Its disk may be
 /// slow. The clients' history must be linearizable, and the node's state must match its log.
 /// </summary>
-internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, SimulatedNode alone)
+internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, SimulatedNode soloNode)
 {
     private const int Clients = 2;
     private const int CrashModes = 5;
-    private static readonly TimeSpan s_meanBreak = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan s_leadsWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_meanPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan s_leadershipTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_minRun = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_maxRun = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(500);
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
     private readonly List<SimulatedClient> _clients = [];
-    private bool _isOver;
+    private bool _isFinished;
 
     public void Begin()
     {
-        var mark = $"alone{cluster.Reached.Solos}.";
+        var prefix = $"alone{cluster.Coverage.Solos}.";
         for (var number = 1; number <= Clients; number++)
         {
-            _clients.Add(new(cluster, random, number, s_meanBreak, _history) { SoloNode = alone, Mark = mark });
+            _clients.Add(new(cluster, random, number, s_meanPause, _history) { SoloNode = soloNode, Prefix = prefix });
             _clients[^1].Start();
         }
 
@@ -38,33 +38,33 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
 
     /// <summary>Checks the clients' history and resets the solo node.</summary>
     /// <returns>The node of the old cluster. It is not started yet.</returns>
-    public SimulatedNode Return()
+    public SimulatedNode Rejoin()
     {
-        _isOver = true;
+        _isFinished = true;
         Stop();
         foreach (var client in _clients) client.IsStopped = true;
         var verdict = LinearizabilityChecker.Check(new KeyValueModel(), _history);
         if (!verdict.IsLinearizable)
-            throw new GuaranteeViolationException("Linearizability", $"of {alone.Name}, which had left its cluster: {verdict}");
-        return cluster.Reset(alone);
+            throw new GuaranteeViolationException("Linearizability", $"of {soloNode.Name}, which had left its cluster: {verdict}");
+        return cluster.Reset(soloNode);
     }
 
     private void Run()
     {
-        if (_isOver) return;
-        alone.DiskLatency = random.Below(2) == 0 ? DiskLatency.Slow : DiskLatency.Fast;
-        cluster.Restart(alone);
-        var process = alone.Actors;
-        after(s_leadsWithin, () =>
+        if (_isFinished) return;
+        soloNode.DiskLatency = random.Below(2) == 0 ? DiskLatency.Slow : DiskLatency.Fast;
+        cluster.Restart(soloNode);
+        var process = soloNode.Actors;
+        after(s_leadershipTimeout, () =>
         {
-            if (alone.Actors == process && !_isOver && (!alone.IsRunning || alone.Role != Role.Leader))
+            if (soloNode.Actors == process && !_isFinished && (!soloNode.IsRunning || soloNode.Role != Role.Leader))
                 throw new GuaranteeViolationException(
                     "Liveness",
-                    $"{alone.Name} left its cluster, but is not the leader {s_leadsWithin.TotalSeconds} s after its start");
+                    $"{soloNode.Name} left its cluster, but is not the leader {s_leadershipTimeout.TotalSeconds} s after its start");
         });
         after(random.Between(s_minRun, s_maxRun), () =>
         {
-            if (_isOver) return;
+            if (_isFinished) return;
             Stop();
             after(random.Between(TimeSpan.Zero, s_maxPause), Run);
         });
@@ -72,9 +72,9 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
 
     private void Stop()
     {
-        if (!alone.HasProcess) return;
+        if (!soloNode.HasProcess) return;
         RequireSameState();
-        cluster.Crash(alone, (CrashMode)random.Below(CrashModes));
+        cluster.Crash(soloNode, (CrashMode)random.Below(CrashModes));
     }
 
     /// <summary>
@@ -83,11 +83,11 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     /// </summary>
     private void RequireSameState()
     {
-        if (!alone.IsRunning || alone.AppliedIndex == 0 || alone.AppliedIndex != alone.Core.Log.LastIndex) return;
-        var expected = alone.Invariants.Snapshots.DigestAt(alone, alone.AppliedIndex);
-        if (alone.Digest != expected)
+        if (!soloNode.IsRunning || soloNode.AppliedIndex == 0 || soloNode.AppliedIndex != soloNode.Core.Log.LastIndex) return;
+        var expected = soloNode.Invariants.Snapshots.DigestAt(soloNode, soloNode.AppliedIndex);
+        if (soloNode.Digest != expected)
             throw new GuaranteeViolationException(
                 "SameState",
-                $"solo node {alone.Name} has state {alone.Digest} at {alone.AppliedIndex}, but its log gives {expected}");
+                $"solo node {soloNode.Name} has state {soloNode.Digest} at {soloNode.AppliedIndex}, but its log gives {expected}");
     }
 }

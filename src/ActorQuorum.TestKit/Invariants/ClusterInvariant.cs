@@ -35,12 +35,12 @@ internal abstract class ClusterInvariant
     /// <summary>
     /// Called when a node starts with an existing disk. <paramref name="before"/> is the record of what was written to it.
     /// </summary>
-    public virtual void Recovered(SimulatedNode node, RecordedLog before, DurableState found)
+    public virtual void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)
     {
     }
 
-    /// <summary>Called at every start of a node. <paramref name="found"/> is the content of its disk.</summary>
-    public virtual void Started(SimulatedNode node, DurableState found)
+    /// <summary>Called at every start of a node. <paramref name="recovered"/> is the content of its disk.</summary>
+    public virtual void Started(SimulatedNode node, DurableState recovered)
     {
     }
 
@@ -52,8 +52,8 @@ internal abstract class ClusterInvariant
     {
     }
 
-    protected void Require(bool holds, FormattableString otherwise)
+    protected void Require(bool condition, FormattableString failureMessage)
     {
-        if (!holds) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(otherwise));
+        if (!condition) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(failureMessage));
     }
 }

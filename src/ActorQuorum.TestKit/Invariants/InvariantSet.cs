@@ -21,9 +21,9 @@ internal sealed class InvariantSet
     /// <summary>
     /// The per-step invariants, which see every input and turn of a core. The list is short because they run so often.
     /// </summary>
-    private readonly List<ClusterInvariant> _ofSteps =
+    private readonly List<ClusterInvariant> _perStep =
         [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes()];
-    private readonly SortedDictionary<int, CoreView> _before = [];
+    private readonly SortedDictionary<int, CoreView> _lastViews = [];
 
     /// <summary>
     /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a solo cluster,
@@ -36,14 +36,14 @@ internal sealed class InvariantSet
         Committed = new(nodes, history ?? []);
         _all =
         [
-            new ElectionSafety(), new ElectedByMajority(Reached), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),
+            new ElectionSafety(), new ElectedByMajority(Coverage), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),
             new LogMatching(), Committed, new LeaderCompleteness(Committed), new StateMachineSafety(Committed),
             new DurableBeforeAcknowledged(), new CommitNeedsCurrentTerm(), new DurableStateSurvivesCrash(),
             new UnknownDirectoryHasNoVote(), new NoMessageStorm(simulation), new IndexesNeverFall(), Failures,
-            Snapshots = new(Committed, Reached), new OneChangeInFlight(Reached), new LatestConfigurationIsUsed(),
-            new ConfigurationsOverlap(Committed, Reached), new LostDiskStartsEmpty(),
-            Leases = new(Committed, simulation, Reached), Locks = new(simulation, Reached),
-            .. _ofSteps,
+            Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
+            new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
+            Leases = new(Committed, simulation, Coverage), Locks = new(simulation, Coverage),
+            .. _perStep,
         ];
     }
 
@@ -57,7 +57,7 @@ internal sealed class InvariantSet
 
     public LocksAreExclusive Locks { get; }
 
-    public CoverageCounts Reached { get; } = new();
+    public CoverageCounts Coverage { get; } = new();
 
     public RunRecorder? Recorder { get; set; }
 
@@ -71,28 +71,28 @@ internal sealed class InvariantSet
     public void Stepped(SimulatedNode node)
     {
         Recorder?.Stepped(node);
-        Failures.Look(node);
+        Failures.Check(node);
         if (!node.IsRunning) return;
-        Snapshots.Look(node);
-        var before = _before.GetValueOrDefault(node.Number);
+        Snapshots.CheckNewSnapshot(node);
+        var before = _lastViews.GetValueOrDefault(node.Number);
         var now = CoreView.Of(node.Core);
         if (now == before) return;
-        _before[node.Number] = now;
+        _lastViews[node.Number] = now;
         _simulation.Trace.Add(
             _simulation.Now, TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
-        Reached.Changed(before, now);
+        Coverage.Changed(before, now);
         foreach (var invariant in _all) invariant.Changed(node, before);
     }
 
     public void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
-        foreach (var invariant in _ofSteps) invariant.Handled(node, now, input);
+        foreach (var invariant in _perStep) invariant.Handled(node, now, input);
     }
 
     public void TurnEnded(SimulatedNode node, Effects effects)
     {
         Recorder?.TurnEnded(node, effects);
-        foreach (var invariant in _ofSteps) invariant.TurnEnded(node, effects);
+        foreach (var invariant in _perStep) invariant.TurnEnded(node, effects);
         if (effects.Configuration is { Latest.IsJoint: true } && node.Core.Role != Role.Leader) JointConfigurationReceived?.Invoke();
     }
 
@@ -102,21 +102,21 @@ internal sealed class InvariantSet
     }
 
     /// <summary>Called when a node starts with an existing disk.</summary>
-    public void Recovered(SimulatedNode node, RecordedLog before, DurableState found)
+    public void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)
     {
-        foreach (var invariant in _all) invariant.Recovered(node, before, found);
+        foreach (var invariant in _all) invariant.Recovered(node, before, recovered);
     }
 
-    public void Started(SimulatedNode node, DurableState found)
+    public void Started(SimulatedNode node, DurableState recovered)
     {
         Recorder?.Started(node);
-        foreach (var invariant in _all) invariant.Started(node, found);
+        foreach (var invariant in _all) invariant.Started(node, recovered);
     }
 
     public void Crashed(SimulatedNode node)
     {
         Recorder?.Stopped(node);
-        _before.Remove(node.Number);
+        _lastViews.Remove(node.Number);
         foreach (var invariant in _all) invariant.Crashed(node);
     }
 

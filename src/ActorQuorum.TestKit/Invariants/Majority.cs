@@ -6,18 +6,18 @@ namespace ActorQuorum.TestKit.Invariants;
 /// <summary>Computes majorities independently of the core, so that a bug in the core cannot mask itself.</summary>
 internal static class Majority
 {
-    /// <summary>Whether the members that match <paramref name="holds"/> are a majority of each configuration in effect.</summary>
-    public static bool Of(Membership membership, Func<MemberId, bool> holds)
+    /// <summary>Whether the members that match <paramref name="predicate"/> are a majority of each configuration in effect.</summary>
+    public static bool IsReached(Membership membership, Func<MemberId, bool> predicate)
     {
         var incoming = membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToImmutableArray();
         var outgoing = membership.Members.Where(member => member.IsOutgoing).Select(member => member.Id).ToImmutableArray();
-        return Of(incoming, holds) && (outgoing.IsEmpty || Of(outgoing, holds));
+        return IsReached(incoming, predicate) && (outgoing.IsEmpty || IsReached(outgoing, predicate));
     }
 
-    public static string Text(Membership membership) =>
+    public static string Describe(Membership membership) =>
         $"{Names(membership.Voters)}{(membership.IsJoint ? $" and of {Names(membership.Outgoing)}" : "")}";
 
-    private static bool Of(ImmutableArray<MemberId> voters, Func<MemberId, bool> holds) => voters.Count(holds) * 2 > voters.Length;
+    private static bool IsReached(ImmutableArray<MemberId> voters, Func<MemberId, bool> predicate) => voters.Count(predicate) * 2 > voters.Length;
 
     private static string Names(ImmutableArray<Voter> voters) => string.Join(' ', voters.Select(voter => voter.Id));
 }

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Invariants;
 /// <summary>A node stops itself only because of a disk error or a missing processor. Any other reason is a bug.</summary>
 internal sealed class NoUnexpectedStop : ClusterInvariant
 {
-    public void Look(SimulatedNode node)
+    public void Check(SimulatedNode node)
     {
         if (node.Failure is { } failure and not (IOException or MissingProcessorException))
             Require(false, $"{node.Name} stopped itself: {failure}");

@@ -41,7 +41,7 @@ public sealed class HistoryRecorder<TInput, TOutput>
     {
         lock (_lock)
         {
-            var call = Running(ticket);
+            var call = GetRunning(ticket);
             _operations[ticket] = new(call.Client, call.Input, output, call.CallTime, ++_time);
         }
     }
@@ -52,12 +52,12 @@ public sealed class HistoryRecorder<TInput, TOutput>
     {
         lock (_lock)
         {
-            Running(ticket);
+            GetRunning(ticket);
             _operations[ticket] = null;
         }
     }
 
-    private Operation<TInput, TOutput> Running(int ticket) =>
+    private Operation<TInput, TOutput> GetRunning(int ticket) =>
         _operations[ticket] is { Outcome.IsKnown: false } running
             ? running
             : throw new InvalidOperationException($"Operation {ticket} has already ended. Call Return or Refuse only once.");

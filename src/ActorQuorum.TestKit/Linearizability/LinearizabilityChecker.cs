@@ -33,25 +33,25 @@ public static class LinearizabilityChecker
         ArgumentNullException.ThrowIfNull(history);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxSteps);
         long steps = 0;
-        string? givenUp = null;
-        (object? Key, ShortestPrefix<TState, TInput, TOutput> Prefix)? worst = null;
+        string? giveUpMessage = null;
+        (object? Key, ShortestPrefix<TState, TInput, TOutput> Prefix)? earliestFailure = null;
         foreach (var (key, part) in Timeline<TInput, TOutput>.Of(history).Split(model.KeyOf))
         {
             // After a key has failed, another key matters only if it fails earlier.
-            var timeline = worst is { } known ? part.UpTo(known.Prefix.LastReturn) : part;
-            var end = new Search<TState, TInput, TOutput>(model, timeline, maxSteps).Run(cancellationToken);
-            steps += end.Steps;
-            if (end.Verdict == Verdict.GivenUp) givenUp ??= GivenUp(key, timeline, end.Steps);
-            if (end.Verdict == Verdict.NotLinearizable)
-                worst = (key, ShortestPrefix<TState, TInput, TOutput>.Of(model, timeline, end, maxSteps, cancellationToken));
+            var timeline = earliestFailure is { } known ? part.UpTo(known.Prefix.LastReturn) : part;
+            var result = new Search<TState, TInput, TOutput>(model, timeline, maxSteps).Run(cancellationToken);
+            steps += result.Steps;
+            if (result.Verdict == Verdict.GivenUp) giveUpMessage ??= FormatGiveUpMessage(key, timeline, result.Steps);
+            if (result.Verdict == Verdict.NotLinearizable)
+                earliestFailure = (key, ShortestPrefix<TState, TInput, TOutput>.Find(model, timeline, result, maxSteps, cancellationToken));
         }
 
-        return worst is { } found
-            ? new(Verdict.NotLinearizable, steps, null, CounterexampleWriter.Write(model, found.Key, found.Prefix, givenUp is null))
-            : givenUp is not null ? new(Verdict.GivenUp, steps, givenUp, null) : new(Verdict.Linearizable, steps, null, null);
+        return earliestFailure is { } found
+            ? new(Verdict.NotLinearizable, steps, null, CounterexampleWriter.Write(model, found.Key, found.Prefix, giveUpMessage is null))
+            : giveUpMessage is not null ? new(Verdict.GivenUp, steps, giveUpMessage, null) : new(Verdict.Linearizable, steps, null, null);
     }
 
-    private static string GivenUp<TInput, TOutput>(object? key, Timeline<TInput, TOutput> timeline, long steps) =>
+    private static string FormatGiveUpMessage<TInput, TOutput>(object? key, Timeline<TInput, TOutput> timeline, long steps) =>
         $"Given up after {steps:N0} steps{(key is null ? "" : $" of key '{key}'")}: {timeline.Operations.Count:N0} operations, " +
         $"{timeline.Operations.Count(o => o.IsLost):N0} of them with an unknown outcome, have too many possible orders. " +
         "Allow more steps (maxSteps), spread the operations over more keys, or check a shorter history.";

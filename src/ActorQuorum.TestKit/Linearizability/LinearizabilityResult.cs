@@ -6,10 +6,10 @@ namespace ActorQuorum.TestKit.Linearizability;
 /// <summary>The result of a check. <see cref="ToString"/> returns it as text, and <see cref="ToHtml"/> as a diagram.</summary>
 public sealed class LinearizabilityResult
 {
-    private readonly string? _givenUp;
+    private readonly string? _giveUpMessage;
 
-    internal LinearizabilityResult(Verdict verdict, long steps, string? givenUp, Counterexample? counterexample) =>
-        (Verdict, Steps, _givenUp, Counterexample) = (verdict, steps, givenUp, counterexample);
+    internal LinearizabilityResult(Verdict verdict, long steps, string? giveUpMessage, Counterexample? counterexample) =>
+        (Verdict, Steps, _giveUpMessage, Counterexample) = (verdict, steps, giveUpMessage, counterexample);
 
     /// <summary>The verdict.</summary>
     public Verdict Verdict { get; }
@@ -27,12 +27,12 @@ public sealed class LinearizabilityResult
     public override string ToString() => Verdict switch
     {
         Verdict.Linearizable => "The history is linearizable.",
-        Verdict.GivenUp => _givenUp!,
-        _ => TextReport.Of(Counterexample!),
+        Verdict.GivenUp => _giveUpMessage!,
+        _ => TextReport.Render(Counterexample!),
     };
 
     /// <summary>Returns a self-contained HTML page with the verdict, and a diagram of the counterexample if there is one.</summary>
-    public string ToHtml() => HtmlReport.Of(this);
+    public string ToHtml() => HtmlReport.Render(this);
 
     /// <summary>Writes <see cref="ToHtml"/> to a file, overwriting it if it exists.</summary>
     /// <param name="path">The path of the file. Its directory must exist.</param>

@@ -6,14 +6,14 @@ namespace ActorQuorum.TestKit.Network;
 internal sealed class Links<TNode>(Simulation simulation)
     where TNode : notnull
 {
-    private static readonly TimeSpan s_usualLatency = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan s_defaultMaxLatency = TimeSpan.FromMilliseconds(2);
     private readonly Dictionary<(TNode From, TNode To), TimeSpan> _lastDelivery = [];
     private readonly HashSet<(TNode From, TNode To)> _cuts = [];
 
     public TimeSpan MinLatency { get; set; } = TimeSpan.FromMicroseconds(100);
 
     /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
-    public TimeSpan MaxLatency { get; set; } = s_usualLatency;
+    public TimeSpan MaxLatency { get; set; } = s_defaultMaxLatency;
 
     public int LostPerThousand { get; set; }
 
@@ -26,7 +26,7 @@ internal sealed class Links<TNode>(Simulation simulation)
     {
         _cuts.Clear();
         LostPerThousand = 0;
-        MaxLatency = s_usualLatency;
+        MaxLatency = s_defaultMaxLatency;
     }
 
     public bool Chance(int perThousand) => perThousand > 0 && simulation.Random.Below(1000) < perThousand;

@@ -41,10 +41,10 @@ internal sealed class NetworkEndpoint(
             PeerRouting.Snapshots => actors.Snapshots,
             _ => actors.Node,
         };
-        actor.Tell(PeerRouting.Delivery(from, message));
+        actor.Tell(PeerRouting.ToActorMessage(from, message));
     }
 
-    public void Lose(MemberId peer) => actors.Node.Tell(new PeerLost(peer));
+    public void NotifyPeerLost(MemberId peer) => actors.Node.Tell(new PeerLost(peer));
 
     /// <summary>
     /// Whether the production code accepts messages from the caller. The result is cached, because it stays the same while both

@@ -31,7 +31,7 @@ internal sealed partial class SimulatedNetwork
         if (Chance(SnapshotCutPerThousand))
         {
             _cutConnections[link] = connection + 1;
-            reached.SnapshotsCut++;
+            coverage.SnapshotsCut++;
             Recorder?.Sent(link.From, link.To, message, delay: null);
             return true;
         }
@@ -42,23 +42,23 @@ internal sealed partial class SimulatedNetwork
             return true;
         }
 
-        var carried = message is SnapshotChunk chunk ? Disturbed(chunk) : message;
+        var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
         var transmission = TimeSpan.FromMilliseconds(
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
         var delay = _links.RandomDelay(link.From, link.To, transmission: transmission);
-        var sent = Recorder?.Sent(link.From, link.To, carried, delay);
+        var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
         target.Process.After(delay, () =>
         {
             var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From);
             Recorder?.Arrived(sent, isLost);
             if (isLost) return;
             target.Process.Trace(TraceKind.Delivery, source.Number);
-            target.Deliver(link.From, carried);
+            target.Deliver(link.From, outgoing);
         });
         return true;
     }
 
-    private SnapshotChunk Disturbed(SnapshotChunk chunk)
+    private SnapshotChunk MaybeCorrupt(SnapshotChunk chunk)
     {
         if (Chance(DamagedPerThousand)) return Damage(chunk);
         return Chance(MisreadPerThousand) ? Misread(chunk) : chunk;
@@ -67,17 +67,17 @@ internal sealed partial class SimulatedNetwork
     /// <summary>Flips one bit before the checksum is computed.</summary>
     private SnapshotChunk Misread(SnapshotChunk chunk)
     {
-        reached.ChunksMisread++;
+        coverage.ChunksMisread++;
         var at = simulation.Random.Below(chunk.Bytes.Length * 8L);
         var bytes = chunk.Bytes.ToArray();
         bytes[at / 8] ^= (byte)(1 << (int)(at % 8));
-        return chunk with { Bytes = bytes, Crc = SnapshotChunks.CrcOf(chunk.Offset, bytes) };
+        return chunk with { Bytes = bytes, Crc = SnapshotChunks.ComputeCrc(chunk.Offset, bytes) };
     }
 
     /// <summary>Flips one bit in the data or in its checksum.</summary>
     private SnapshotChunk Damage(SnapshotChunk chunk)
     {
-        reached.ChunksDamaged++;
+        coverage.ChunksDamaged++;
         var at = simulation.Random.Below((chunk.Bytes.Length + sizeof(uint)) * 8L);
         if (at < sizeof(uint) * 8) return chunk with { Crc = chunk.Crc ^ (1U << (int)at) };
         var bytes = chunk.Bytes.ToArray();

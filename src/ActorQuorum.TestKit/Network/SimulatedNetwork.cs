@@ -12,9 +12,9 @@ namespace ActorQuorum.TestKit.Network;
 public readonly record struct MessageInTransit(string From, string To, string Kind);
 
 /// <summary>Sends messages between simulated nodes, with random latencies. Each link keeps their order unless there is a fault.</summary>
-internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts reached)
+internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts coverage)
 {
-    private static readonly TimeSpan MaxDetour = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxReorderDelay = TimeSpan.FromSeconds(1);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
     private readonly Links<MemberId> _links = new(simulation);
 
@@ -36,10 +36,10 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         set => _links.LostPerThousand = value;
     }
 
-    public int DoubledPerThousand { get; set; }
+    public int DuplicatedPerThousand { get; set; }
 
     /// <summary>The rate at which Raft messages are reordered, as when an old connection delivers them late.</summary>
-    public int OvertakenPerThousand { get; set; }
+    public int ReorderedPerThousand { get; set; }
 
     public Func<MessageInTransit, bool>? Drop { get; set; }
 
@@ -56,18 +56,18 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     public void Disconnect(MemberId member, MemberId other)
     {
         if (_endpoints.TryGetValue(member, out var left) && _endpoints.TryGetValue(other, out var right) && !right.Admits(left)) return;
-        TellLoss(member, other);
-        if (!IsCut(member, other)) TellLoss(other, member);
+        NotifyPeerLost(member, other);
+        if (!IsCut(member, other)) NotifyPeerLost(other, member);
     }
 
     /// <summary>Closes all connections of a node whose process has exited, and notifies its peers.</summary>
     public void Disconnect(MemberId member)
     {
-        var gone = _endpoints.GetValueOrDefault(member);
+        var stoppedEndpoint = _endpoints.GetValueOrDefault(member);
         _endpoints.Remove(member);
         foreach (var (other, endpoint) in _endpoints)
-            if (!IsCut(member, other) && (gone is null || endpoint.Admits(gone)) && endpoint.IsPeer(member))
-                TellLoss(other, member);
+            if (!IsCut(member, other) && (stoppedEndpoint is null || endpoint.Admits(stoppedEndpoint)) && endpoint.IsPeer(member))
+                NotifyPeerLost(other, member);
     }
 
     /// <summary>Drops all messages from one node to another. Neither node is notified.</summary>
@@ -82,7 +82,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     {
         _links.Heal();
         Recorder?.Healed();
-        DoubledPerThousand = OvertakenPerThousand = 0;
+        DuplicatedPerThousand = ReorderedPerThousand = 0;
         (Drop, Duplicate, Delay) = (null, null, null);
     }
 
@@ -91,36 +91,36 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     {
         if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
         if (!target.Admits(source) || !target.IsPeer(from)) return false;
-        if (EncodesMessages) message = Decoded(source, target, message);
+        if (EncodesMessages) message = RoundTrip(source, target, message);
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
         var hasRules = Drop is not null || Duplicate is not null || Delay is not null;
-        var onTheWay = hasRules ? new MessageInTransit(source.Name, target.Name, KindOf(message)) : default;
-        if (IsCut(from, to) || Drop?.Invoke(onTheWay) == true || Chance(LostPerThousand))
+        var inTransit = hasRules ? new MessageInTransit(source.Name, target.Name, GetKind(message)) : default;
+        if (IsCut(from, to) || Drop?.Invoke(inTransit) == true || Chance(LostPerThousand))
         {
             Recorder?.Sent(from, to, message, delay: null);
             return true;
         }
 
-        var delay = Delay?.Invoke(onTheWay) ?? TimeSpan.Zero;
+        var delay = Delay?.Invoke(inTransit) ?? TimeSpan.Zero;
 
         // Raft tolerates messages that arrive twice or late. Forwarded requests do not, but TCP never duplicates them.
-        var isOfCore = message is Consensus;
-        if (isOfCore && Chance(OvertakenPerThousand)) DeliverLate((from, to), message, target);
+        var isRaftMessage = message is Consensus;
+        if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);
-        if (isOfCore && Duplicate?.Invoke(onTheWay) == true) DeliverInOrder((from, to), message, target, delay);
-        if (isOfCore && Chance(DoubledPerThousand)) DeliverLate((from, to), message, target);
+        if (isRaftMessage && Duplicate?.Invoke(inTransit) == true) DeliverInOrder((from, to), message, target, delay);
+        if (isRaftMessage && Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
         return true;
     }
 
     /// <summary>Encodes and decodes a message, so that the result shares no memory with the sender.</summary>
-    private static PeerMessage Decoded(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
+    private static PeerMessage RoundTrip(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
         var bytes = MessageEncoding.Encode(MessageEncoding.EncodeHeader(source.HeaderTo(target.Identity.Self)), message);
         var header = MessageEncoding.DecodeHeader(bytes, out var body);
-        return MessageEncoding.Decode(MessageEncoding.KindOf(message), header, body);
+        return MessageEncoding.Decode(MessageEncoding.GetManifest(message), header, body);
     }
 
-    private static string KindOf(PeerMessage message) => message is Consensus(var raft) ? raft.GetType().Name : message.GetType().Name;
+    private static string GetKind(PeerMessage message) => message is Consensus(var raft) ? raft.GetType().Name : message.GetType().Name;
 
     private bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
 
@@ -130,7 +130,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay));
 
     private void DeliverLate((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver) =>
-        Deliver(link, message, receiver, simulation.Random.Between(MinLatency, MaxDetour));
+        Deliver(link, message, receiver, simulation.Random.Between(MinLatency, MaxReorderDelay));
 
     private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
     {
@@ -145,8 +145,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         });
     }
 
-    private void TellLoss(MemberId to, MemberId peer)
+    private void NotifyPeerLost(MemberId to, MemberId peer)
     {
-        if (_endpoints.TryGetValue(to, out var endpoint)) endpoint.Process.After(MinLatency, () => endpoint.Lose(peer));
+        if (_endpoints.TryGetValue(to, out var endpoint)) endpoint.Process.After(MinLatency, () => endpoint.NotifyPeerLost(peer));
     }
 }

@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Network;
 
 /// <summary>The connections of one node to the <see cref="SimulatedNetwork"/>.</summary>
 internal sealed class SimulatedPeers(
-    SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<RaftMessage> watch, Func<bool> acceptsUnknownPeers)
+    SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<RaftMessage> beforeSend, Func<bool> acceptsUnknownPeers)
     : IPeers
 {
     private readonly SortedSet<MemberId> _peers = [.. peers];
@@ -22,7 +22,7 @@ internal sealed class SimulatedPeers(
     public bool Send(RaftMessage message)
     {
         if (!_peers.Contains(message.To)) return false;
-        watch(message);
+        beforeSend(message);
         return network.Send(self, message.To, new Consensus(message));
     }
 

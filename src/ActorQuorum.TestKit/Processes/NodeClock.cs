@@ -6,7 +6,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
     private const long Million = 1_000_000;
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private TimeSpan _changedAt = simulation.Now;
-    private TimeSpan _localThen = simulation.Now;
+    private TimeSpan _localAtChange = simulation.Now;
     private long _drift;
 
     /// <summary>The drift in parts per million; negative if the clock is slow.</summary>
@@ -15,7 +15,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
         get => _drift;
         set
         {
-            (_localThen, _changedAt) = (Local, simulation.Now);
+            (_localAtChange, _changedAt) = (Local, simulation.Now);
             _drift = value;
         }
     }
@@ -25,13 +25,13 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    private TimeSpan Local => _localThen + Scaled(simulation.Now - _changedAt, Million + _drift, Million);
+    private TimeSpan Local => _localAtChange + Scale(simulation.Now - _changedAt, Million + _drift, Million);
 
     public override long GetTimestamp() => Local.Ticks;
 
     public override DateTimeOffset GetUtcNow() => Epoch + Local;
 
-    public TimeSpan Virtual(TimeSpan local) => Scaled(local, Million, Million + _drift);
+    public TimeSpan ToVirtual(TimeSpan local) => Scale(local, Million, Million + _drift);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -41,6 +41,6 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
         return timer;
     }
 
-    private static TimeSpan Scaled(TimeSpan time, long numerator, long denominator) =>
+    private static TimeSpan Scale(TimeSpan time, long numerator, long denominator) =>
         new((long)((Int128)time.Ticks * numerator / denominator));
 }

@@ -21,7 +21,7 @@ internal sealed class NodeTimer(Action callback, SimulatedProcess process, TimeS
         return ValueTask.CompletedTask;
     }
 
-    private void FireAfter(TimeSpan delay, int version) => process.After(process.Clock.Virtual(delay), () =>
+    private void FireAfter(TimeSpan delay, int version) => process.After(process.Clock.ToVirtual(delay), () =>
     {
         if (version != _version) return;
         process.Trace(TraceKind.Timer);

@@ -3,9 +3,9 @@ using ActorQuorum.Hosting;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>The latency of a disk. Each write and each flush takes a random time in this range.</summary>
-/// <param name="Least">The inclusive lower bound.</param>
-/// <param name="Most">The exclusive upper bound.</param>
-public sealed record DiskLatency(TimeSpan Least, TimeSpan Most)
+/// <param name="Min">The inclusive lower bound.</param>
+/// <param name="Max">The exclusive upper bound.</param>
+public sealed record DiskLatency(TimeSpan Min, TimeSpan Max)
 {
     /// <summary>A solid-state disk.</summary>
     public static DiskLatency Fast { get; } = new(TimeSpan.FromMicroseconds(50), TimeSpan.FromMilliseconds(1));
@@ -18,11 +18,11 @@ public sealed record DiskLatency(TimeSpan Least, TimeSpan Most)
 internal sealed class SimulatedDiskThread(SimulatedProcess process, Func<DiskLatency> latency) : IDiskThread
 {
     public void Run(Action write, Action flush, Action done) =>
-        process.After(Draw(), () =>
+        process.After(NextLatency(), () =>
         {
             process.Trace(TraceKind.Disk, 0);
             write();
-            process.After(Draw(), () =>
+            process.After(NextLatency(), () =>
             {
                 process.Trace(TraceKind.Disk, 1);
                 flush();
@@ -30,9 +30,9 @@ internal sealed class SimulatedDiskThread(SimulatedProcess process, Func<DiskLat
             });
         });
 
-    private TimeSpan Draw()
+    private TimeSpan NextLatency()
     {
-        var (least, most) = latency();
-        return least + TimeSpan.FromTicks(process.Draw((most - least).Ticks));
+        var (min, max) = latency();
+        return min + TimeSpan.FromTicks(process.RandomBelow((max - min).Ticks));
     }
 }

@@ -26,7 +26,7 @@ internal sealed class SimulatedProcess
         """);
 
     private static readonly Config Default = ConfigurationFactory.Default();
-    private static readonly BootstrapSetup Settings = SetupOf(ConfigurationFactory.Empty, ConfigurationFactory.Empty);
+    private static readonly BootstrapSetup Settings = CreateSetup(ConfigurationFactory.Empty, ConfigurationFactory.Empty);
 
     /// <summary>
     /// The process that is running on this thread, or whose system is being created. Akka creates executors and schedulers by name, so they
@@ -49,11 +49,11 @@ internal sealed class SimulatedProcess
         clock.Process = this;
 
         // Akka finds types by name. A test may have loaded this assembly a second time in its own load context.
-        using var names = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
-        var before = s_current;
+        using var reflectionScope = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
+        var previous = s_current;
         s_current = this;
         System = ActorSystem.Create(name, settings ?? Settings);
-        s_current = before;
+        s_current = previous;
     }
 
     /// <summary>The process that is running on this thread, or null.</summary>
@@ -74,12 +74,12 @@ internal sealed class SimulatedProcess
     public Action? Stepped { get; set; }
 
     /// <summary>Called before a mailbox runs.</summary>
-    public Action<IRunnable>? Serving { get; init; }
+    public Action<IRunnable>? BeforeMailboxRuns { get; init; }
 
     /// <summary>Returns false to discard work. The argument is the mailbox to run, or null for a timer.</summary>
     public Func<IRunnable?, bool>? Accepts { get; init; }
 
-    public bool IsStopped => Lifetime.IsOver;
+    public bool IsStopped => Lifetime.HasEnded;
 
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
@@ -87,19 +87,19 @@ internal sealed class SimulatedProcess
     private static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
-    public ActorEnvironment EnvironmentOf(int turnLimit, Func<DiskLatency> latency) =>
+    public ActorEnvironment CreateEnvironment(int turnLimit, Func<DiskLatency> latency) =>
         new(System, Clock, Lifetime, _ => new SimulatedDiskThread(this, latency))
         {
             LimitTurn = waiting =>
             {
                 Trace(TraceKind.Turn, waiting);
-                return 1 + (int)Draw(Math.Min(turnLimit, 2 * waiting));
+                return 1 + (int)RandomBelow(Math.Min(turnLimit, 2 * waiting));
             },
         };
 
     /// <summary>Returns the settings of a simulated system. Creating them is slow, so they should be reused.</summary>
-    public static BootstrapSetup SetupOf(Config above, Config below) =>
-        BootstrapSetup.Create().WithConfig(above.WithFallback(Simulated).WithFallback(below).WithFallback(Default));
+    public static BootstrapSetup CreateSetup(Config overrides, Config fallback) =>
+        BootstrapSetup.Create().WithConfig(overrides.WithFallback(Simulated).WithFallback(fallback).WithFallback(Default));
 
     /// <summary>Terminates the process between two steps, like kill -9.</summary>
     public void Crash() => Lifetime.End();
@@ -107,12 +107,12 @@ internal sealed class SimulatedProcess
     /// <summary>Suspends the process. Messages and timers are deferred until it resumes.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = _simulation.Now + duration;
 
-    public long Draw(long bound) => _simulation.Random.Below(bound);
+    public long RandomBelow(long bound) => _simulation.Random.Below(bound);
 
     /// <summary>Runs an action in this process. Exceptions are passed to the caller.</summary>
     public void Run(Action action)
     {
-        var before = s_current;
+        var previous = s_current;
         s_current = this;
         try
         {
@@ -120,41 +120,41 @@ internal sealed class SimulatedProcess
         }
         finally
         {
-            s_current = before;
+            s_current = previous;
         }
     }
 
     public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _node, detail);
 
-    public void After(TimeSpan delay, Action happening)
+    public void After(TimeSpan delay, Action action)
     {
-        if (Accepts?.Invoke(null) != false) _simulation.After(delay, () => RunWhenAwake(happening));
+        if (Accepts?.Invoke(null) != false) _simulation.After(delay, () => RunWhenAwake(action));
     }
 
     /// <summary>Schedules a mailbox with messages. The seed determines when it runs.</summary>
     internal void Execute(IRunnable mailbox)
     {
         if (Accepts?.Invoke(mailbox) == false) return;
-        var most = _maxTurnDelay?.Invoke() ?? TimeSpan.Zero;
-        if (most == TimeSpan.Zero) _simulation.Ready(this, mailbox);
-        else _simulation.After(_simulation.Random.Between(TimeSpan.Zero, most), () => Serve(mailbox));
+        var maxDelay = _maxTurnDelay?.Invoke() ?? TimeSpan.Zero;
+        if (maxDelay == TimeSpan.Zero) _simulation.Schedule(this, mailbox);
+        else _simulation.After(_simulation.Random.Between(TimeSpan.Zero, maxDelay), () => RunMailbox(mailbox));
     }
 
     /// <summary>Runs a mailbox, unless the process has ended or is paused.</summary>
-    internal void Serve(IRunnable mailbox)
+    internal void RunMailbox(IRunnable mailbox)
     {
         if (IsStopped) return;
         if (_simulation.Now < _pausedUntil)
         {
-            _simulation.After(_pausedUntil - _simulation.Now, () => Serve(mailbox));
+            _simulation.After(_pausedUntil - _simulation.Now, () => RunMailbox(mailbox));
             return;
         }
 
-        var before = s_current;
+        var previous = s_current;
         s_current = this;
-        Serving?.Invoke(mailbox);
+        BeforeMailboxRuns?.Invoke(mailbox);
         mailbox.Run();
-        s_current = before;
+        s_current = previous;
         EndStep();
     }
 
@@ -167,17 +167,17 @@ internal sealed class SimulatedProcess
             return;
         }
 
-        var before = s_current;
+        var previous = s_current;
         s_current = this;
         Lifetime.Guard(action);
-        s_current = before;
+        s_current = previous;
         EndStep();
     }
 
     /// <summary>Ends a step. Any exception in an actor stops its node, but a broken invariant must stop the whole run.</summary>
     private void EndStep()
     {
-        if (Failure is GuaranteeViolationException broken) throw broken;
+        if (Failure is GuaranteeViolationException violation) throw violation;
         Stepped?.Invoke();
     }
 }

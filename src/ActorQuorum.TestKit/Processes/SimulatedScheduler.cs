@@ -37,7 +37,7 @@ internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log)
         TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Repeatedly(initialDelay, interval, action.Run, cancelable);
 
-    private void Once(TimeSpan delay, Action action, ICancelable? cancelable) => _process.After(_process.Clock.Virtual(delay), () =>
+    private void Once(TimeSpan delay, Action action, ICancelable? cancelable) => _process.After(_process.Clock.ToVirtual(delay), () =>
     {
         if (cancelable?.IsCancellationRequested != true) action();
     });

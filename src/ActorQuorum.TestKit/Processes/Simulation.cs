@@ -35,14 +35,14 @@ internal sealed class Simulation(ulong seed)
     public int MaxStepsPerMoment { get; init; } = 1_000_000;
 
     /// <summary>Schedules a mailbox. The seed determines the order.</summary>
-    public void Ready(SimulatedProcess process, IRunnable mailbox)
+    public void Schedule(SimulatedProcess process, IRunnable mailbox)
     {
         var at = _ready.Count;
         while (Order is not null && at > 0 && Order(mailbox, _ready[at - 1].Mailbox) < 0) at--;
         _ready.Insert(at, (process, mailbox));
     }
 
-    public void After(TimeSpan delay, Action happening) => _events.Enqueue(happening, (Now + delay, _sequence++));
+    public void After(TimeSpan delay, Action action) => _events.Enqueue(action, (Now + delay, _sequence++));
 
     /// <summary>Runs until <paramref name="isReached"/> is true or <paramref name="within"/> has elapsed in virtual time.</summary>
     /// <returns>Whether the condition became true.</returns>
@@ -69,21 +69,21 @@ internal sealed class Simulation(ulong seed)
     {
         if (_ready.Count > 0)
         {
-            var drawn = (int)Random.Below(_ready.Count);
-            var (process, mailbox) = _ready[drawn];
+            var index = (int)Random.Below(_ready.Count);
+            var (process, mailbox) = _ready[index];
             if (Order is null)
             {
-                _ready[drawn] = _ready[^1];
-                drawn = _ready.Count - 1;
+                _ready[index] = _ready[^1];
+                index = _ready.Count - 1;
             }
 
-            _ready.RemoveAt(drawn);
-            process.Serve(mailbox);
+            _ready.RemoveAt(index);
+            process.RunMailbox(mailbox);
         }
-        else if (_events.TryDequeue(out var happening, out var at))
+        else if (_events.TryDequeue(out var action, out var at))
         {
             Now = at.Due;
-            happening();
+            action();
         }
 
         Steps++;

@@ -51,7 +51,7 @@ internal sealed class SimulationTrace
         Mix((ulong)c);
         Mix((ulong)d);
         Mix((ulong)e);
-        if (Writer is not null) Note(now, string.Create(CultureInfo.InvariantCulture, $"{kind} {a:x} {b} {c} {d} {e}"));
+        if (Writer is not null) AddUnhashed(now, string.Create(CultureInfo.InvariantCulture, $"{kind} {a:x} {b} {c} {d} {e}"));
     }
 
     public void Add(TimeSpan now, TraceKind kind, string text)
@@ -59,11 +59,11 @@ internal sealed class SimulationTrace
         Mix((ulong)now.Ticks);
         Mix((ulong)kind);
         foreach (var c in text) Mix(c);
-        Note(now, $"{kind} {text}");
+        AddUnhashed(now, $"{kind} {text}");
     }
 
     /// <summary>Adds a line that does not change the hash.</summary>
-    public void Note(TimeSpan now, string text)
+    public void AddUnhashed(TimeSpan now, string text)
     {
         var line = string.Create(CultureInfo.InvariantCulture, $"{now.TotalMilliseconds,12:F3} ms  {text}");
         Writer?.WriteLine(line);

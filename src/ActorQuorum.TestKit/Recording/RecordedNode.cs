@@ -24,28 +24,28 @@ internal sealed record RecordedNode(string Name, long Term, string? Vote, long S
     public IEnumerable<string?>? Voters { get; init; }
 
     /// <summary>Returns the current state. A stopped node has only what is on its disk.</summary>
-    public static RecordedNode Of(SimulatedNode node, Func<MemberId, string?> nameOf)
+    public static RecordedNode Of(SimulatedNode node, Func<MemberId, string?> getName)
     {
         if (!node.IsRunning || !node.HasProcess)
         {
             return node.RecordedLog is { State: var state } disk
-                ? new(node.Name, state.Term, nameOf(state.Vote), disk.BaseIndex, Runs(disk.Terms))
+                ? new(node.Name, state.Term, getName(state.Vote), disk.BaseIndex, RunLengthEncode(disk.Terms))
                 : new(node.Name, 0, null, 0, []);
         }
 
         var core = node.Core;
-        return new(node.Name, core.Term, nameOf(core.Vote), core.Log.BaseIndex, Runs(node.LogTerms))
+        return new(node.Name, core.Term, getName(core.Vote), core.Log.BaseIndex, RunLengthEncode(node.LogTerms))
         {
-            Role = core.Role, Leader = nameOf(core.Leader), Commit = core.CommitIndex, Voters = VotersOf(core.Membership, nameOf),
+            Role = core.Role, Leader = getName(core.Leader), Commit = core.CommitIndex, Voters = GetVoterNames(core.Membership, getName),
         };
     }
 
     /// <summary>Returns the names of the voters, including the outgoing voters of a joint configuration.</summary>
-    public static IEnumerable<string?> VotersOf(Membership membership, Func<MemberId, string?> nameOf) =>
-        membership.Members.Where(member => !member.IsLearner).Select(member => nameOf(member.Id)).Order(StringComparer.Ordinal);
+    public static IEnumerable<string?> GetVoterNames(Membership membership, Func<MemberId, string?> getName) =>
+        membership.Members.Where(member => !member.IsLearner).Select(member => getName(member.Id)).Order(StringComparer.Ordinal);
 
     /// <summary>Run-length encodes terms as [term, count] pairs.</summary>
-    public static IReadOnlyList<long[]> Runs(IEnumerable<long> terms)
+    public static IReadOnlyList<long[]> RunLengthEncode(IEnumerable<long> terms)
     {
         List<long[]> runs = [];
         foreach (var term in terms)

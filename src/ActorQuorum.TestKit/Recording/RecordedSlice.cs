@@ -30,11 +30,11 @@ internal sealed class RecordedSlice
     public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
 
     /// <summary>Adds an event, unless the slice is full.</summary>
-    public void Add(object happening)
+    public void Add(object recordedEvent)
     {
         if (IsFull) return;
         if (_events.WrittenCount > 0) _events.Write(","u8);
-        _events.Write(ToJson(happening));
+        _events.Write(ToJson(recordedEvent));
     }
 
     public void WriteTo(Utf8JsonWriter writer)

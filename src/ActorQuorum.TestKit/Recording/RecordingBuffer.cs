@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Recording;
 /// Holds the slices of a recording in bounded memory. If the window has no start time, it keeps both the first and the last
 /// slices, because which of them are shown depends on whether the run fails.
 /// </summary>
-internal sealed class RecordingBuffer(RecordingWindow window, Func<object> describe)
+internal sealed class RecordingBuffer(RecordingWindow window, Func<object> captureState)
 {
     private const long MaxBytes = 32 << 20;
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
@@ -27,10 +27,10 @@ internal sealed class RecordingBuffer(RecordingWindow window, Func<object> descr
         _next = start + s_second;
         _current = null;
         var from = window.From ?? TimeSpan.Zero;
-        var isWanted = _next > from && start < from + window.Length && _first.Sum(slice => (long)slice.SizeBytes) < MaxBytes;
-        if (!isWanted && window.From is not null) return;
-        _current = new(start, describe());
-        if (isWanted) _first.Add(_current);
+        var isInWindow = _next > from && start < from + window.Length && _first.Sum(slice => (long)slice.SizeBytes) < MaxBytes;
+        if (!isInWindow && window.From is not null) return;
+        _current = new(start, captureState());
+        if (isInWindow) _first.Add(_current);
         if (window.From is not null) return;
         _last.Enqueue(_current);
 

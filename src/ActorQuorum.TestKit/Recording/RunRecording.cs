@@ -10,7 +10,7 @@ internal sealed record RunRecording(
     TimeSpan End, GuaranteeViolationException? Violation, byte[] Marks, IReadOnlyCollection<RecordedSlice> Slices)
 {
     /// <summary>Executes a run and records part of it. A failure is stored in the recording instead of being thrown.</summary>
-    public static RunRecording Of(SimulationRun run, RecordingWindow window, CancellationToken cancellationToken)
+    public static RunRecording Record(SimulationRun run, RecordingWindow window, CancellationToken cancellationToken)
     {
         var recorder = run.Cluster.Record(window, cancellationToken);
         try

@@ -73,12 +73,12 @@ internal sealed class SimulatedVoter
     public TimeSpan Age => _clock.GetElapsedTime(_startedAt);
 
     /// <summary>The epoch on disk, as the running process knows it.</summary>
-    public VotingEpoch Kept => _epochs?.Kept ?? VotingEpoch.None;
+    public VotingEpoch StoredEpoch => _epochs?.Current ?? VotingEpoch.None;
 
     /// <summary>Whether the node is acting as master, according to its own clock.</summary>
     public bool IsActing => IsRunning && Core.IsActing(Age);
 
-    public bool Waits { get; private set; }
+    public bool WaitsInMinority { get; private set; }
 
     public VotingActors? Actors { get; private set; }
 
@@ -90,11 +90,11 @@ internal sealed class SimulatedVoter
         Stop = null;
         var host = string.Create(CultureInfo.InvariantCulture, $"10.{Number >> 8}.{Number & 255}.1");
         var birthMs = EpochMs + (long)_simulation.Now.TotalMilliseconds;
-        var id = VotingMember.IdOf(Name, host, port, birthMs, _simulation.Random.Next());
+        var id = VotingMember.ComputeId(Name, host, port, birthMs, _simulation.Random.Next());
         var self = Self = new(id, Name, host, port, birthMs);
         var options = new VotingOptions { Self = self, Seed = _simulation.Random.Next() };
         if (configure is not null) options = configure(options);
-        Waits = options.OnMinority == OnMinority.Wait;
+        WaitsInMinority = options.OnMinority == OnMinority.Wait;
         var drift = _clock.DriftPerMillion;
         _clock = new(_simulation) { DriftPerMillion = drift };
         _startedAt = _clock.GetTimestamp();
@@ -102,13 +102,13 @@ internal sealed class SimulatedVoter
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
         var endpoint = new VotingEndpoint(Number, self, ClusterId, process, _network);
         var discovery = new NodeDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
-        var actors = Actors = endpoint.Actors = VotingActors.Start(EnvironmentOf(process), new()
+        var actors = Actors = endpoint.Actors = VotingActors.Start(CreateEnvironment(process), new()
         {
             Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
         });
         _network.Join(endpoint);
-        discovery.Start(actors.Find);
+        discovery.Start(actors.OnDiscovered);
         process.Stepped = () => _stepped(this);
     }
 
@@ -118,7 +118,7 @@ internal sealed class SimulatedVoter
     public void Crash(CrashMode mode = CrashMode.ProcessOnly)
     {
         if (!IsRunning) return;
-        End();
+        Terminate();
         Disk.Crash(mode);
     }
 
@@ -136,9 +136,9 @@ internal sealed class SimulatedVoter
             + $"others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
     /// <summary>Creates an environment that also checks the invariants between turns, because one step can run several turns.</summary>
-    private ActorEnvironment EnvironmentOf(SimulatedProcess process)
+    private ActorEnvironment CreateEnvironment(SimulatedProcess process)
     {
-        var environment = process.EnvironmentOf(TurnMessages, () => DiskLatency);
+        var environment = process.CreateEnvironment(TurnMessages, () => DiskLatency);
         return environment with
         {
             LimitTurn = waiting =>
@@ -156,11 +156,11 @@ internal sealed class SimulatedVoter
         _stopped(this);
         _simulation.After(TimeSpan.Zero, () =>
         {
-            if (_process == process && IsRunning) End();
+            if (_process == process && IsRunning) Terminate();
         });
     }
 
-    private void End()
+    private void Terminate()
     {
         _stepped(this);
         _process!.Crash();

@@ -18,7 +18,7 @@ internal sealed class VotingCluster
     public VotingCluster(ulong seed)
     {
         Simulation = new(seed);
-        Network = new(Simulation, usesBytes: seed % 2 == 1);
+        Network = new(Simulation, encodesMessages: seed % 2 == 1);
         _invariants = new(this);
     }
 
@@ -31,7 +31,7 @@ internal sealed class VotingCluster
 
     public TimeSpan Now => Simulation.Now;
 
-    public VotingCoverage Reached => _invariants.Reached;
+    public VotingCoverage Coverage => _invariants.Coverage;
 
     public IEnumerable<SimulatedVoter> Running => _voters.Where(voter => voter.IsRunning);
 
@@ -48,8 +48,8 @@ internal sealed class VotingCluster
         return voter;
     }
 
-    public bool HasSaidGoodbye(MemberId start) =>
-        _goodbyes.Contains(start) || _voters.Exists(voter => voter.Self?.Id == start && voter.IsRunning && voter.Core.IsLeaving);
+    public bool HasSaidGoodbye(MemberId memberId) =>
+        _goodbyes.Contains(memberId) || _voters.Exists(voter => voter.Self?.Id == memberId && voter.IsRunning && voter.Core.IsLeaving);
 
     /// <summary>Adds a machine, and starts its node.</summary>
     public SimulatedVoter Start(string name, int port = 8080, Func<VotingOptions, VotingOptions>? configure = null)
@@ -76,11 +76,11 @@ internal sealed class VotingCluster
     /// <summary>Runs until a condition is true.</summary>
     /// <returns>The virtual time that it took.</returns>
     /// <exception cref="TimeoutException">The condition was not true in time.</exception>
-    public TimeSpan RunUntil(Func<bool> condition, string what, double withinSeconds)
+    public TimeSpan RunUntil(Func<bool> condition, string description, double withinSeconds)
     {
         var before = Now;
         if (!Simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds)))
-            throw new TimeoutException($"not within {withinSeconds} virtual seconds: {what}\n{Describe()}");
+            throw new TimeoutException($"not within {withinSeconds} virtual seconds: {description}\n{Describe()}");
         return Now - before;
     }
 
@@ -112,10 +112,10 @@ internal sealed class VotingCluster
         _goodbyes.Add(voter.Self!.Id);
         switch (voter.Stop!.Reason)
         {
-            case VotingStopReason.Dispatched: Reached.Dispatches++; break;
-            case VotingStopReason.MoreLostThanLive: Reached.MinorityStops++; break;
-            case VotingStopReason.NoMajority: Reached.SplitStops++; break;
-            default: Reached.NamesRefused++; break;
+            case VotingStopReason.Dispatched: Coverage.Dispatches++; break;
+            case VotingStopReason.MoreLostThanLive: Coverage.MinorityStops++; break;
+            case VotingStopReason.NoMajority: Coverage.SplitStops++; break;
+            default: Coverage.NamesRefused++; break;
         }
 
         Simulation.Trace.Add(Now, TraceKind.Fault, $"{voter.Number} {voter.Name} stops: {voter.Stop.Reason}");

@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit.Voting;
 internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network)
     : IBroadcast
 {
-    private readonly PeerOptions _options = VotingPeers.OptionsOf(clusterId, member, process.Clock);
+    private readonly PeerOptions _options = VotingPeers.CreateOptions(clusterId, member, process.Clock);
     private readonly IPAddress _address = IPAddress.Parse(member.Host);
     private DatagramHandler? _receive;
 
@@ -48,10 +48,10 @@ internal sealed class VotingEndpoint(int number, VotingMember member, ulong clus
         }
 
         var actor = PeerRouting.ActorFor(message) == PeerRouting.Election ? Actors.Election : Actors.Node;
-        actor.Tell(PeerRouting.Delivery(header.From, message));
+        actor.Tell(PeerRouting.ToActorMessage(header.From, message));
     }
 
-    public void Lose(VotingMember peer)
+    public void NotifyPeerLost(VotingMember peer)
     {
         if (Peers.Contains(peer.Id)) Actors?.Election.Tell(new PeerLost(peer.Id));
     }

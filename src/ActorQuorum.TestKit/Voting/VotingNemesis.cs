@@ -15,14 +15,14 @@ internal sealed class VotingNemesis
     private const int WeightDoublings = 3;
     private const int MaxDriftPerMillion = 150_000;
     private const int MaxTwins = 2;
-    private static readonly TimeSpan s_maxBreak = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan s_maxFault = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_maxFaultDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_round = TimeSpan.FromMilliseconds(100);
     private readonly VotingCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly Func<VotingOptions, VotingOptions> _configure;
     private readonly ImmutableArray<VotingFaultKind> _weighted;
-    private readonly SortedSet<int> _waiting = [];
+    private readonly SortedSet<int> _pendingRestarts = [];
     private int _twins;
     private bool _isStopped;
 
@@ -37,7 +37,7 @@ internal sealed class VotingNemesis
             .. faults.Order().Where(_ => _random.Below(3) > 0)
                 .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
         ];
-        After(_random.Between(TimeSpan.Zero, s_maxBreak), StartFault);
+        After(_random.Between(TimeSpan.Zero, s_maxPause), StartFault);
         After(s_round, RestartStopped);
     }
 
@@ -47,7 +47,7 @@ internal sealed class VotingNemesis
     public void Stop()
     {
         _isStopped = true;
-        _waiting.Clear();
+        _pendingRestarts.Clear();
         _cluster.Network.Heal();
         foreach (var voter in _cluster.Voters)
         {
@@ -67,33 +67,33 @@ internal sealed class VotingNemesis
     {
         if (_weighted.IsEmpty) return;
         var fault = _weighted[(int)_random.Below(_weighted.Length)];
-        var voter = Choose();
-        _cluster.Reached.Faults++;
-        Note($"{fault} {voter.Number} {voter.Name}");
-        Begin(fault, voter, _random.Between(s_round, s_maxFault));
-        After(_random.Between(s_round / 2, s_maxBreak), StartFault);
+        var voter = ChooseVoter();
+        _cluster.Coverage.Faults++;
+        TraceFault($"{fault} {voter.Number} {voter.Name}");
+        Begin(fault, voter, _random.Between(s_round, s_maxFaultDuration));
+        After(_random.Between(s_round / 2, s_maxPause), StartFault);
     }
 
     /// <summary>Chooses a node. Half of the faults target a master if there is one.</summary>
-    private SimulatedVoter Choose()
+    private SimulatedVoter ChooseVoter()
     {
-        var any = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
-        return _random.Below(2) == 0 ? any : _cluster.Masters.FirstOrDefault() ?? any;
+        var randomVoter = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
+        return _random.Below(2) == 0 ? randomVoter : _cluster.Masters.FirstOrDefault() ?? randomVoter;
     }
 
     private void Begin(VotingFaultKind fault, SimulatedVoter voter, TimeSpan duration)
     {
         switch (fault)
         {
-            case VotingFaultKind.Crash: Down(voter, duration, voter.Port); break;
-            case VotingFaultKind.Restart: Down(voter, TimeSpan.FromMilliseconds(_random.Below(300)), voter.Port); break;
-            case VotingFaultKind.Move: Down(voter, duration / 4, 8000 + (int)_random.Below(1000)); break;
+            case VotingFaultKind.Crash: TakeDown(voter, duration, voter.Port); break;
+            case VotingFaultKind.Restart: TakeDown(voter, TimeSpan.FromMilliseconds(_random.Below(300)), voter.Port); break;
+            case VotingFaultKind.Move: TakeDown(voter, duration / 4, 8000 + (int)_random.Below(1000)); break;
             case VotingFaultKind.Pause: voter.Pause(duration / 2); break;
             case VotingFaultKind.Partition: Partition(duration); break;
             case VotingFaultKind.OneWayCut: CutOneWay(voter, duration); break;
             case VotingFaultKind.BlackHole: Isolate(voter, duration); break;
             case VotingFaultKind.LostDatagrams: _cluster.Network.LostDatagramsPerThousand = 500 + (int)_random.Below(500); break;
-            case VotingFaultKind.SlowNetwork: Slow(duration); break;
+            case VotingFaultKind.SlowNetwork: SlowDownNetwork(duration); break;
             case VotingFaultKind.Stray: _cluster.Network.StrayPerThousand = (int)_random.Below(200); break;
             case VotingFaultKind.ClockDrift:
                 voter.ClockDriftPerMillion = _random.Below((2 * MaxDriftPerMillion) + 1) - MaxDriftPerMillion;
@@ -108,30 +108,30 @@ internal sealed class VotingNemesis
         }
     }
 
-    private void Down(SimulatedVoter voter, TimeSpan duration, int port)
+    private void TakeDown(SimulatedVoter voter, TimeSpan duration, int port)
     {
         if (!voter.IsRunning) return;
         voter.Crash((CrashMode)_random.Below(Enum.GetValues<CrashMode>().Length));
-        _waiting.Add(voter.Number);
-        After(duration, () => Return(voter, port));
+        _pendingRestarts.Add(voter.Number);
+        After(duration, () => RestartIfPending(voter, port));
     }
 
-    private void Return(SimulatedVoter voter, int port)
+    private void RestartIfPending(SimulatedVoter voter, int port)
     {
-        if (_waiting.Remove(voter.Number)) Start(voter, port);
+        if (_pendingRestarts.Remove(voter.Number)) Start(voter, port);
     }
 
     private void Start(SimulatedVoter voter, int port)
     {
         if (voter.IsRunning) return;
-        Note($"{voter.Number} {voter.Name} starts on {port}");
+        TraceFault($"{voter.Number} {voter.Name} starts on {port}");
         voter.Start(port, _configure);
     }
 
     private void Partition(TimeSpan duration)
     {
         _cluster.Disconnect([.. _cluster.Voters.Where(_ => _random.Below(2) == 0)]);
-        After(_random.Below(3) == 0 ? duration + s_maxFault : duration, _cluster.Network.Heal);
+        After(_random.Below(3) == 0 ? duration + s_maxFaultDuration : duration, _cluster.Network.Heal);
     }
 
     private void CutOneWay(SimulatedVoter voter, TimeSpan duration)
@@ -147,7 +147,7 @@ internal sealed class VotingNemesis
         After(duration, _cluster.Network.Heal);
     }
 
-    private void Slow(TimeSpan duration)
+    private void SlowDownNetwork(TimeSpan duration)
     {
         _cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(2 + _random.Below(300));
         After(duration, () => _cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(2));
@@ -172,16 +172,16 @@ internal sealed class VotingNemesis
     {
         foreach (var voter in _cluster.Voters)
         {
-            if (voter.IsRunning || _waiting.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name)) continue;
-            _waiting.Add(voter.Number);
+            if (voter.IsRunning || _pendingRestarts.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name)) continue;
+            _pendingRestarts.Add(voter.Number);
             var port = _random.Below(2) == 0 ? voter.Port : 8000 + (int)_random.Below(1000);
-            After(_random.Between(s_round, s_maxFault), () => Return(voter, port));
+            After(_random.Between(s_round, s_maxFaultDuration), () => RestartIfPending(voter, port));
         }
 
         After(s_round, RestartStopped);
     }
 
-    private void Note(string text) => _cluster.Simulation.Trace.Add(_cluster.Now, TraceKind.Fault, text);
+    private void TraceFault(string text) => _cluster.Simulation.Trace.Add(_cluster.Now, TraceKind.Fault, text);
 
     private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>
     {

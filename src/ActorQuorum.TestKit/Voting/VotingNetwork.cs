@@ -8,10 +8,10 @@ namespace ActorQuorum.TestKit.Voting;
 /// <see cref="StrayPerThousand"/> is set. Nodes are not notified of a cut link, so the peer simply appears silent.
 /// </summary>
 /// <param name="simulation">The simulation that runs the network.</param>
-/// <param name="usesBytes">Whether messages are encoded and decoded as in production.</param>
-internal sealed class VotingNetwork(Simulation simulation, bool usesBytes)
+/// <param name="encodesMessages">Whether messages are encoded and decoded as in production.</param>
+internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
 {
-    private static readonly TimeSpan s_maxDetour = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxReorderDelay = TimeSpan.FromSeconds(1);
     private readonly SortedDictionary<MemberId, VotingEndpoint> _endpoints = [];
     private readonly SortedDictionary<(int From, int To), TimeSpan> _lastDelivery = [];
     private readonly SortedSet<(int From, int To)> _cuts = [];
@@ -34,9 +34,9 @@ internal sealed class VotingNetwork(Simulation simulation, bool usesBytes)
     /// <summary>Removes a process that has exited. Its peers see their connections close, unless the link is cut.</summary>
     public void Leave(MemberId id)
     {
-        if (!_endpoints.Remove(id, out var gone)) return;
+        if (!_endpoints.Remove(id, out var stoppedEndpoint)) return;
         foreach (var other in _endpoints.Values)
-            if (!IsCut(gone, other)) other.Process.After(MinLatency, () => other.Lose(gone.Member));
+            if (!IsCut(stoppedEndpoint, other)) other.Process.After(MinLatency, () => other.NotifyPeerLost(stoppedEndpoint.Member));
     }
 
     /// <summary>Drops everything from one machine to another.</summary>
@@ -68,7 +68,7 @@ internal sealed class VotingNetwork(Simulation simulation, bool usesBytes)
         if (!_endpoints.TryGetValue(to, out var target)) return false;
         if (IsCut(source, target)) return true;
         var isStray = simulation.Random.Below(1000) < StrayPerThousand;
-        if (isStray) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxDetour));
+        if (isStray) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxReorderDelay));
         if (!isStray || simulation.Random.Below(2) == 0) DeliverInOrder(source, target, message);
         return true;
     }
@@ -85,13 +85,13 @@ internal sealed class VotingNetwork(Simulation simulation, bool usesBytes)
     private void Deliver(VotingEndpoint from, VotingEndpoint to, PeerMessage message, TimeSpan delay)
     {
         var header = from.HeaderFor(to);
-        var bytes = usesBytes ? MessageEncoding.Encode(MessageEncoding.EncodeHeader(header), message) : null;
+        var bytes = encodesMessages ? MessageEncoding.Encode(MessageEncoding.EncodeHeader(header), message) : null;
         to.Process.After(delay, () =>
         {
             if (IsCut(from, to)) return;
             to.Process.Trace(TraceKind.Delivery, from.Number);
             if (bytes is null) to.Receive(header, message);
-            else Decode(to, MessageEncoding.KindOf(message), bytes);
+            else Decode(to, MessageEncoding.GetManifest(message), bytes);
         });
     }
 

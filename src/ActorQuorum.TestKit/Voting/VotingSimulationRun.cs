@@ -22,7 +22,7 @@ internal sealed record VotingSimulationOptions
 
 /// <summary>The result of a run. <c>SettleTime</c> is the time from the end of the faults until all nodes agreed.</summary>
 internal sealed record VotingSimulationReport(
-    ulong Seed, ulong TraceHash, TimeSpan Virtual, TimeSpan SettleTime, long Steps, VotingCoverage Reached);
+    ulong Seed, ulong TraceHash, TimeSpan VirtualTime, TimeSpan SettleTime, long Steps, VotingCoverage Coverage);
 
 /// <summary>
 /// A run of the constant election. First, faults are injected and all invariants are checked at every step (safety). Then the
@@ -31,7 +31,7 @@ internal sealed record VotingSimulationReport(
 internal sealed class VotingSimulationRun
 {
     private const double SettleSeconds = 40;
-    private static readonly TimeSpan s_sweep = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_restartInterval = TimeSpan.FromMilliseconds(500);
     private readonly VotingSimulationOptions _options;
     private readonly SplitMix64 _random;
 
@@ -68,8 +68,8 @@ internal sealed class VotingSimulationRun
         Cluster.Simulation.RunFor(_options.Duration);
         nemesis.Stop();
         var settleTime = Settle(nemesis);
-        Cluster.Reached.Messages = Cluster.Network.SentBy.Values.Sum();
-        return new(_options.Seed, Cluster.Simulation.Trace.Hash, Cluster.Now, settleTime, Cluster.Simulation.Steps, Cluster.Reached);
+        Cluster.Coverage.Messages = Cluster.Network.SentBy.Values.Sum();
+        return new(_options.Seed, Cluster.Simulation.Trace.Hash, Cluster.Now, settleTime, Cluster.Simulation.Steps, Cluster.Coverage);
     }
 
     private TimeSpan Settle(VotingNemesis nemesis)
@@ -78,7 +78,7 @@ internal sealed class VotingSimulationRun
         while (Cluster.Now - from < TimeSpan.FromSeconds(SettleSeconds))
         {
             nemesis.StartMissing();
-            if (Cluster.Simulation.RunUntil(IsAtRest, s_sweep)) return Cluster.Now - from;
+            if (Cluster.Simulation.RunUntil(IsSettled, s_restartInterval)) return Cluster.Now - from;
         }
 
         throw new GuaranteeViolationException(
@@ -86,13 +86,13 @@ internal sealed class VotingSimulationRun
             $"no agreement on one master within {SettleSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
     }
 
-    private long _lookedAt;
+    private long _nextCheckStep;
 
     /// <summary>Whether the nodes agree. The check is expensive, so it runs only every 50 steps.</summary>
-    private bool IsAtRest()
+    private bool IsSettled()
     {
-        if (Cluster.Simulation.Steps < _lookedAt) return false;
-        _lookedAt = Cluster.Simulation.Steps + 50;
+        if (Cluster.Simulation.Steps < _nextCheckStep) return false;
+        _nextCheckStep = Cluster.Simulation.Steps + 50;
         return Cluster.Running.Select(voter => voter.Name).Distinct().Count() == Cluster.Running.Count()
             && Cluster.Running.Count() == Cluster.Voters.Select(voter => voter.Name).Distinct().Count() && Cluster.IsAgreed();
     }

@@ -9,9 +9,9 @@ namespace ActorQuorum.Voting.Actors;
 internal readonly record struct ElectionSnapshot(CoreRole Role, VotingMember? Master, VotingEpoch Epoch, ImmutableArray<MemberView> Others)
 {
     /// <summary>Reuses the previous <see cref="Others"/> array if it is unchanged, so that callers can compare by reference.</summary>
-    public static ElectionSnapshot Of(VotingCore core, in ElectionSnapshot before)
+    public static ElectionSnapshot Capture(VotingCore core, in ElectionSnapshot previous)
     {
-        var others = before.Others.IsDefault ? [] : before.Others;
+        var others = previous.Others.IsDefault ? [] : previous.Others;
         return new(core.Role, core.Master, core.Epoch, core.Others.SequenceEqual(others) ? others : [.. core.Others]);
     }
 }

@@ -11,18 +11,18 @@ namespace ActorQuorum.Voting.Actors;
 internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {
-    private PersistEpoch? _waiting;
+    private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;
-    private Action? _stopped;
+    private Action? _onStopped;
     private bool _isStopping;
 
     protected override void Handle(object message)
     {
         switch (message)
         {
-            case KeepEpoch(var persist): if (!_isStopping) _waiting = persist; break;
-            case EpochKept(var sequence): OnKept(sequence); break;
-            case StopEpochs(var stopped): (_isStopping, _stopped) = (true, stopped); break;
+            case SaveEpoch(var persist): if (!_isStopping) _pendingWrite = persist; break;
+            case EpochSaved(var sequence): OnSaved(sequence); break;
+            case StopEpochs(var stopped): (_isStopping, _onStopped) = (true, stopped); break;
             default: Unhandled(message); break;
         }
     }
@@ -30,23 +30,23 @@ internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskT
     protected override void EndTurn()
     {
         if (_isDiskBusy) return;
-        if (_waiting is { } persist)
+        if (_pendingWrite is { } persist)
         {
             Write(persist);
             return;
         }
 
-        _stopped?.Invoke();
-        _stopped = null;
+        _onStopped?.Invoke();
+        _onStopped = null;
     }
 
     private void Write(PersistEpoch persist)
     {
-        (_waiting, _isDiskBusy) = (null, true);
-        disk.Run(() => epochs.Keep(persist.Epoch), static () => { }, () => context.Storage.Tell(new EpochKept(persist.Sequence)));
+        (_pendingWrite, _isDiskBusy) = (null, true);
+        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => context.Storage.Tell(new EpochSaved(persist.Sequence)));
     }
 
-    private void OnKept(long sequence)
+    private void OnSaved(long sequence)
     {
         _isDiskBusy = false;
         context.Election.Tell(new EpochDurable(sequence));

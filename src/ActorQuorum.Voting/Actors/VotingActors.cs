@@ -35,11 +35,11 @@ internal sealed class VotingActors
     public static VotingActors Start(ActorEnvironment environment, VotingSetup setup)
     {
         var context = new NodeContext(environment, static () => DiskSpace.Enough);
-        var options = setup.Options.Checked();
-        var core = new VotingCore(options, setup.Epochs.Kept, context.Now);
+        var options = setup.Options.Validate();
+        var core = new VotingCore(options, setup.Epochs.Current, context.Now);
         var view = new VotingView(options.Self);
         var votingScripts = new VotingScripts();
-        if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.Hear(votingScripts.RoleAt(change));
+        if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(votingScripts.ToScriptRole(change));
         var schedule = new AnnouncementSchedule(setup.FirstPause, setup.MaxPause, options.Seed);
         var log = new VotingLog(setup.Logger, options.Self.Name, new(environment.Time, VotingPeers.WarningPeriod));
         var disk = environment.StartDisk("disk");
@@ -55,7 +55,7 @@ internal sealed class VotingActors
     }
 
     /// <summary>Reports that another node has announced itself by broadcast.</summary>
-    public void Find(VotingMember member) => _context.Node.Tell(new NodeFound(member));
+    public void OnDiscovered(VotingMember member) => _context.Node.Tell(new NodeFound(member));
 
     /// <summary>Leaves the election after telling the other nodes. Then calls <see cref="VotingSetup.Stopped"/>.</summary>
     public void Leave() => _context.Election.Tell(Dispatch.Instance);

@@ -16,7 +16,7 @@ namespace ActorQuorum.Voting.Actors;
 internal sealed class VotingElectionActor(NodeContext context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {
-    private ElectionSnapshot _snapshot = ElectionSnapshot.Of(core, default);
+    private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 
     protected override void Handle(object message)
     {
@@ -25,7 +25,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
             case FromPeer(_, Ballot(var ballot)): Step(new MessageReceived(ballot)); break;
             case Tick: OnTick(); break;
             case VotingInput input: Step(input); break;
-            case UnknownPeerConnected unknown: Step(new PeerFound(MemberOf(unknown))); break;
+            case UnknownPeerConnected unknown: Step(new PeerFound(ToMember(unknown))); break;
             case PeerLost(var peer): Step(new ConnectionBroken(peer)); break;
             default: Unhandled(message); break;
         }
@@ -34,12 +34,12 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
     protected override void EndTurn()
     {
         var effects = core.EndTurn();
-        if (effects.Persist is { } persist) context.Storage.Tell(new KeepEpoch(persist));
+        if (effects.Persist is { } persist) context.Storage.Tell(new SaveEpoch(persist));
 
         // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);
         Send(effects);
-        foreach (var happened in effects.Events) OnEvent(happened);
+        foreach (var votingEvent in effects.Events) OnEvent(votingEvent);
         if (effects.Stop is { } stop)
         {
             log.Write(stop);
@@ -49,7 +49,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
         core.BeginTurn();
     }
 
-    private static VotingMember MemberOf(UnknownPeerConnected unknown)
+    private static VotingMember ToMember(UnknownPeerConnected unknown)
     {
         var (host, port) = HostAndPort.Parse(unknown.Address.Address);
         return new(unknown.Peer, unknown.Address.Name, host, port, unknown.BirthMs);
@@ -65,7 +65,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
 
     private void Publish(VotingEffects effects)
     {
-        var snapshot = ElectionSnapshot.Of(core, _snapshot);
+        var snapshot = ElectionSnapshot.Capture(core, _snapshot);
         if (!snapshot.Equals(_snapshot)) view.Update(_snapshot = snapshot);
         foreach (var change in effects.RoleChanges)
         {
@@ -76,15 +76,15 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
 
     private void Send(VotingEffects effects)
     {
-        foreach (var member in effects.Connect) peers.Connect(member.Id, PeerContact.AddressOf(member));
+        foreach (var member in effects.Connect) peers.Connect(member.Id, PeerContact.GetAddress(member));
         foreach (var message in effects.Messages) peers.Send(message.To, new Ballot(message));
         foreach (var member in effects.Disconnect) peers.Disconnect(member);
     }
 
-    private void OnEvent(VotingEvent happened)
+    private void OnEvent(VotingEvent votingEvent)
     {
-        view.Update(happened);
-        log.Write(happened);
-        if (happened is MemberLost) context.Node.Tell(AnnounceSoon.Instance);
+        view.Update(votingEvent);
+        log.Write(votingEvent);
+        if (votingEvent is MemberLost) context.Node.Tell(AnnounceSoon.Instance);
     }
 }

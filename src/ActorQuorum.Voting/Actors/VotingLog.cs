@@ -21,9 +21,9 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 "{Node} {From} → {To} epoch {Epoch} ({Reason})", self, change.From, change.To, change.Epoch.ToString(), change.Cause);
     }
 
-    public void Write(VotingEvent happened)
+    public void Write(VotingEvent votingEvent)
     {
-        switch (happened)
+        switch (votingEvent)
         {
             case MasterSet(var master, var epoch):
                 logger.LogInformation("{Node} set {Master} as new master, epoch {Epoch}", self, master.Name, epoch.ToString());
@@ -31,11 +31,11 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
             case MemberAdded(var member, var connected):
                 logger.LogInformation(
                     "{Node} added {Peer} ({Address}) to connected by handshake, {Connected} nodes connected now",
-                    self, member.Name, AddressOf(member), connected);
+                    self, member.Name, GetAddress(member), connected);
                 break;
             case MemberReturned(var member, var connected):
                 logger.LogInformation(
-                    "{Node} has {Peer} ({Address}) back, {Connected} nodes connected now", self, member.Name, AddressOf(member), connected);
+                    "{Node} has {Peer} ({Address}) back, {Connected} nodes connected now", self, member.Name, GetAddress(member), connected);
                 break;
             case MemberLost lost:
                 logger.LogWarning(
@@ -48,15 +48,15 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
             case MemberLeft(var member, var formation):
                 logger.LogInformation("{Node}: {Peer} has joined formation {Formation}", self, member.Name, formation.ToString());
                 break;
-            case MemberRefused refused when !throttle.Allows(KindOf(refused)):
+            case MemberRefused refused when !throttle.Allows(GetThrottleKey(refused)):
                 break;
             case MemberRefused { Why: RefusalReason.Full } refused when refused.Member.Name == self:
-                logger.LogWarning("{Node} cannot join: {Reason}", self, ReasonOf(refused));
+                logger.LogWarning("{Node} cannot join: {Reason}", self, GetReason(refused));
                 break;
             case MemberRefused refused:
                 logger.LogWarning(
                     "{Node} refused {Peer} ({Address}): {Reason}",
-                    self, refused.Member.Name, AddressOf(refused.Member), ReasonOf(refused));
+                    self, refused.Member.Name, GetAddress(refused.Member), GetReason(refused));
                 break;
             case FormationJoined(var from, var to, var master):
                 logger.LogInformation(
@@ -67,7 +67,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 logger.LogWarning("{Node} waits for a majority, without a master: {Reason}", self, cause);
                 break;
             default:
-                throw new InvalidOperationException($"there is no log line for {happened.GetType().Name}");
+                throw new InvalidOperationException($"there is no log line for {votingEvent.GetType().Name}");
         }
     }
 
@@ -81,12 +81,12 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
     }
 
     /// <summary>Name conflicts are throttled per name, and other refusals per reason.</summary>
-    private static string KindOf(MemberRefused refused) =>
+    private static string GetThrottleKey(MemberRefused refused) =>
         refused.Why == RefusalReason.NameTaken ? $"name {refused.Member.Name}" : $"{refused.Why}";
 
-    private static string ReasonOf(MemberRefused refused) => refused.Holder is { } holder
-        ? $"the live node at {AddressOf(holder)} has the same name"
+    private static string GetReason(MemberRefused refused) => refused.Holder is { } holder
+        ? $"the live node at {GetAddress(holder)} has the same name"
         : "the maximum number of members is reached";
 
-    private static string AddressOf(VotingMember member) => PeerContact.AddressOf(member).Address;
+    private static string GetAddress(VotingMember member) => PeerContact.GetAddress(member).Address;
 }

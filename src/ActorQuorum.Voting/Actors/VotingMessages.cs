@@ -20,9 +20,9 @@ internal sealed record ElectionEnded(VotingStop Stop) : VotingNodeMessage;
 
 internal abstract record EpochMessage;
 
-internal sealed record KeepEpoch(PersistEpoch Persist) : EpochMessage;
+internal sealed record SaveEpoch(PersistEpoch Persist) : EpochMessage;
 
-internal sealed record EpochKept(long Sequence) : EpochMessage;
+internal sealed record EpochSaved(long Sequence) : EpochMessage;
 
 /// <summary>Calls <paramref name="Stopped"/> when the disk is idle. Later epochs are not written.</summary>
 internal sealed record StopEpochs(Action Stopped) : EpochMessage;

@@ -19,7 +19,7 @@ internal sealed class VotingNodeActor(
         {
             case NodeTick: OnTick(); break;
             case NodeFound(var member): OnFound(member); break;
-            case AnnounceSoon: schedule.Hurry(context.Now); break;
+            case AnnounceSoon: schedule.ResetBackoff(context.Now); break;
             case ElectionEnded(var stop): stopped(stop); break;
             default: Unhandled(message); break;
         }
@@ -33,7 +33,7 @@ internal sealed class VotingNodeActor(
 
     private void OnFound(VotingMember member)
     {
-        discovery?.Handled();
+        discovery?.MarkHandled();
         context.Election.Tell(new PeerFound(member));
     }
 }

@@ -22,7 +22,7 @@ internal sealed class VotingView
     private VotingRoleChange _current = new(VotingRole.None, null, 0, 0, VotingRole.None);
     private bool _isClosed;
 
-    public VotingView(VotingMember self) => _status = new() { Name = self.Name, Address = PeerContact.AddressOf(self).Address };
+    public VotingView(VotingMember self) => _status = new() { Name = self.Name, Address = PeerContact.GetAddress(self).Address };
 
     /// <summary>Raised during the VotingElectionActor's turn for each change of role, master or epoch.</summary>
     public event Action<VotingRoleChange>? RoleChanged;
@@ -41,7 +41,7 @@ internal sealed class VotingView
             if (_isClosed) return;
             var status = _status with
             {
-                Role = RoleOf(snapshot.Role),
+                Role = ToRole(snapshot.Role),
                 Master = snapshot.Master?.Name,
                 Formation = snapshot.Epoch.Formation.Salt,
                 Epoch = snapshot.Epoch.Counter,
@@ -49,7 +49,7 @@ internal sealed class VotingView
             if (snapshot.Others != _others)
             {
                 _others = snapshot.Others;
-                status = status with { Connected = NamesOf(MemberState.Live), Lost = NamesOf(MemberState.Lost) };
+                status = status with { Connected = GetNames(MemberState.Live), Lost = GetNames(MemberState.Lost) };
             }
 
             _status = status;
@@ -57,11 +57,11 @@ internal sealed class VotingView
     }
 
     /// <summary>Updates the list of nodes that left. The core forgets them after a while, but operators still want to see them.</summary>
-    public void Update(VotingEvent happened)
+    public void Update(VotingEvent votingEvent)
     {
-        var dispatched = happened switch
+        var dispatched = votingEvent switch
         {
-            MemberDispatched(var gone) => [.. Without(gone).TakeLast(Limit - 1), gone],
+            MemberDispatched(var member) => [.. Without(member).TakeLast(Limit - 1), member],
             MemberAdded(var member, _) => Without(member),
             MemberReturned(var member, _) => Without(member),
             _ => _dispatched,
@@ -79,7 +79,7 @@ internal sealed class VotingView
             if (_isClosed) return;
             Changes++;
             current = _current = new(
-                RoleOf(change.To), change.Master?.Name, change.Epoch.Formation.Salt, change.Epoch.Counter, RoleOf(change.From));
+                ToRole(change.To), change.Master?.Name, change.Epoch.Formation.Salt, change.Epoch.Counter, ToRole(change.From));
             foreach (var listener in _listeners)
             {
                 if (!listener.Writer.TryWrite(_current))
@@ -129,16 +129,16 @@ internal sealed class VotingView
         }
     }
 
-    private static VotingRole RoleOf(CoreRole role) => role switch
+    private static VotingRole ToRole(CoreRole role) => role switch
     {
         CoreRole.Master => VotingRole.Master,
         CoreRole.Slave => VotingRole.Slave,
         _ => VotingRole.None,
     };
 
-    private ImmutableArray<VotingMember> Without(VotingMember back) =>
-        _dispatched.RemoveAll(former => former.Id == back.Id || back.IsReturnOf(former));
+    private ImmutableArray<VotingMember> Without(VotingMember member) =>
+        _dispatched.RemoveAll(former => former.Id == member.Id || member.IsRestartOf(former));
 
-    private IReadOnlyList<string> NamesOf(MemberState state) =>
+    private IReadOnlyList<string> GetNames(MemberState state) =>
         [.. _others.Where(other => other.State == state).Select(other => other.Member.Name).Order(StringComparer.Ordinal)];
 }

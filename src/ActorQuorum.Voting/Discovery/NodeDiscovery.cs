@@ -12,51 +12,51 @@ internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, Votin
     : IAsyncDisposable
 {
     /// <summary>The maximum number of announcements queued for the VotingNodeActor. Any excess is dropped.</summary>
-    public const int WaitingLimit = 64;
+    public const int MaxQueued = 64;
 
     private readonly byte[] _announcement = AnnouncementCodec.Encode(clusterId, self);
-    private Action<VotingMember>? _found;
+    private Action<VotingMember>? _onFound;
     private int _waiting;
 
-    public DiscoveryTally Tally { get; } = new();
+    public DiscoveryCounters Counters { get; } = new();
 
     /// <summary>Starts receiving announcements.</summary>
-    /// <param name="found">Called for each announcement from another node. Call <see cref="Handled"/> after processing it.</param>
+    /// <param name="onFound">Called for each announcement from another node. Call <see cref="MarkHandled"/> after processing it.</param>
     /// <exception cref="IOException">The port cannot be opened.</exception>
-    public void Start(Action<VotingMember> found)
+    public void Start(Action<VotingMember> onFound)
     {
-        _found = found;
+        _onFound = onFound;
         broadcast.Start(OnDatagram);
     }
 
     public void Announce()
     {
-        Tally.CountSent();
+        Counters.CountSent();
         broadcast.Send(_announcement);
     }
 
-    public void Handled() => Interlocked.Decrement(ref _waiting);
+    public void MarkHandled() => Interlocked.Decrement(ref _waiting);
 
     public ValueTask DisposeAsync() => broadcast.DisposeAsync();
 
     private void OnDatagram(ReadOnlySpan<byte> datagram, IPAddress source)
     {
         var verdict = AnnouncementCodec.Decode(datagram, source, clusterId, self.Id, out var member);
-        Tally.CountReceived(verdict);
+        Counters.CountReceived(verdict);
         if (member is null)
         {
             Log(verdict, datagram.Length, source);
             return;
         }
 
-        if (Interlocked.Increment(ref _waiting) <= WaitingLimit)
+        if (Interlocked.Increment(ref _waiting) <= MaxQueued)
         {
-            _found!(member);
+            _onFound!(member);
             return;
         }
 
-        Handled();
-        Tally.CountDropped();
+        MarkHandled();
+        Counters.CountDropped();
     }
 
     private void Log(AnnouncementVerdict verdict, int sizeBytes, IPAddress source)

@@ -11,7 +11,7 @@ internal static class ReachableAddress
     /// Returns this machine's address on the network of <paramref name="target"/>. If there is no route to it, returns the first address of
     /// an active interface.
     /// </summary>
-    public static IPAddress Toward(IPAddress target)
+    public static IPAddress FindLocalAddress(IPAddress target)
     {
         try
         {
@@ -19,11 +19,11 @@ internal static class ReachableAddress
 
             // Connecting a datagram socket sends nothing. It only makes the kernel choose a route and a local address.
             probe.Connect(target, 1);
-            return probe.LocalEndPoint is IPEndPoint { Address: var local } && !IsUnspecified(local) ? local : FirstUp();
+            return probe.LocalEndPoint is IPEndPoint { Address: var local } && !IsUnspecified(local) ? local : FindFirstActiveAddress();
         }
         catch (SocketException)
         {
-            return FirstUp();
+            return FindFirstActiveAddress();
         }
     }
 
@@ -34,16 +34,16 @@ internal static class ReachableAddress
     public static bool CanReach(string host, IPAddress source)
     {
         if (!IPAddress.TryParse(host, out var address)) return host.Length > 0;
-        return !IsUnspecified(address) && (!IPAddress.IsLoopback(address) || IPAddress.IsLoopback(Plain(source)));
+        return !IsUnspecified(address) && (!IPAddress.IsLoopback(address) || IPAddress.IsLoopback(Normalize(source)));
     }
 
     /// <summary>Whether this is a wildcard address, which other nodes cannot connect to.</summary>
     public static bool IsUnspecified(IPAddress address) =>
-        Plain(address) is var plain && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
+        Normalize(address) is var plain && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
 
-    private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
-    private static IPAddress FirstUp()
+    private static IPAddress FindFirstActiveAddress()
     {
         try
         {

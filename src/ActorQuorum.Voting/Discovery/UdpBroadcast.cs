@@ -58,18 +58,18 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
 
     private static Socket Open(IPEndPoint target)
     {
-        var opened = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
             // Bind to the wildcard address, because on Linux a socket bound to an interface's address receives no broadcasts.
-            opened.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
-            opened.EnableBroadcast = true;
-            opened.Bind(new IPEndPoint(IPAddress.Any, target.Port));
-            return opened;
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            socket.EnableBroadcast = true;
+            socket.Bind(new IPEndPoint(IPAddress.Any, target.Port));
+            return socket;
         }
         catch (SocketException e)
         {
-            opened.Dispose();
+            socket.Dispose();
             throw new IOException(
                 e.SocketErrorCode == SocketError.AddressAlreadyInUse
                     ? $"Cannot listen for other nodes on UDP port {target.Port}: another process uses it exclusively. "
@@ -83,12 +83,12 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
     {
         // The extra byte makes oversized datagrams detectable.
         var buffer = new byte[AnnouncementCodec.LimitBytes + 1];
-        var anybody = new IPEndPoint(IPAddress.Any, 0);
+        var anySender = new IPEndPoint(IPAddress.Any, 0);
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                var received = await socket.ReceiveFromAsync(buffer, SocketFlags.None, anybody, _stopping.Token).ConfigureAwait(false);
+                var received = await socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, _stopping.Token).ConfigureAwait(false);
                 receive(buffer.AsSpan(0, received.ReceivedBytes), ((IPEndPoint)received.RemoteEndPoint).Address);
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.MessageSize)

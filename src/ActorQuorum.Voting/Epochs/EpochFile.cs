@@ -14,7 +14,7 @@ internal sealed class EpochFile : IEpochStore
 {
     public const string Name = "epoch";
     private const string LockName = "lock";
-    private const int LargestBytes = 4096;
+    private const int MaxFileBytes = 4096;
     private const string Title = "actorquorum-epoch 1";
 
     private readonly IFileSystem _files;
@@ -23,15 +23,15 @@ internal sealed class EpochFile : IEpochStore
     private readonly IDisposable _lock;
     private bool _hasFailed;
 
-    private EpochFile(IFileSystem files, string directory, ulong clusterId, IDisposable taken)
+    private EpochFile(IFileSystem files, string directory, ulong clusterId, IDisposable directoryLock)
     {
         _files = files;
         _directory = directory;
         _clusterId = clusterId;
-        _lock = taken;
+        _lock = directoryLock;
     }
 
-    public VotingEpoch Kept { get; private set; }
+    public VotingEpoch Current { get; private set; }
 
     /// <summary>Opens the data directory, or creates it.</summary>
     /// <exception cref="DataDirectoryException">
@@ -40,28 +40,28 @@ internal sealed class EpochFile : IEpochStore
     public static EpochFile Open(IFileSystem files, string directory, ulong clusterId)
     {
         files.CreateDirectory(directory);
-        var taken = files.TryLock(Path.Combine(directory, LockName)) ?? throw new DataDirectoryException(
+        var directoryLock = files.TryLock(Path.Combine(directory, LockName)) ?? throw new DataDirectoryException(
             $"The data directory {directory} is in use by another process. Stop that process first, or give this node its own directory.");
         try
         {
-            var file = new EpochFile(files, directory, clusterId, taken);
-            if (files.List(directory).Contains(Name)) file.Kept = file.Read();
+            var file = new EpochFile(files, directory, clusterId, directoryLock);
+            if (files.List(directory).Contains(Name)) file.Current = file.Read();
             return file;
         }
         catch
         {
-            taken.Dispose();
+            directoryLock.Dispose();
             throw;
         }
     }
 
-    public void Keep(VotingEpoch epoch)
+    public void Save(VotingEpoch epoch)
     {
         if (_hasFailed)
             throw new IOException($"The node no longer writes to the data directory {_directory}, because an earlier write failed.");
         _hasFailed = true;
-        SegmentFile.Place(_files, _directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
-        Kept = epoch;
+        SegmentFile.WriteAtomically(_files, _directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
+        Current = epoch;
         _hasFailed = false;
     }
 
@@ -71,7 +71,7 @@ internal sealed class EpochFile : IEpochStore
     {
         var path = Path.Combine(_directory, Name);
         using var file = _files.Open(path, create: false);
-        var bytes = new byte[file.Length <= LargestBytes ? file.Length : throw Damaged(path)];
+        var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw Damaged(path)];
         if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
 
         // The previous process may have crashed before flushing the rename. The epoch must be durable before this node announces it.

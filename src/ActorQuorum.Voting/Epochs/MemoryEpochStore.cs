@@ -5,9 +5,9 @@ namespace ActorQuorum.Voting.Epochs;
 /// <summary>Stores the epoch in memory, for a node without a data directory.</summary>
 internal sealed class MemoryEpochStore : IEpochStore
 {
-    public VotingEpoch Kept { get; private set; }
+    public VotingEpoch Current { get; private set; }
 
-    public void Keep(VotingEpoch epoch) => Kept = epoch;
+    public void Save(VotingEpoch epoch) => Current = epoch;
 
     public void Dispose()
     {

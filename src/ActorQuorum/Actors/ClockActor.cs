@@ -24,32 +24,32 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context.Enviro
     /// </summary>
     private const int TicksPerNodeTick = 2;
 
-    private int _rings;
-    private bool _isElectionTickOut;
-    private bool _isNodeTickOut;
+    private int _timerEvents;
+    private bool _isElectionTickPending;
+    private bool _isNodeTickPending;
 
     protected override void Handle(object message)
     {
         switch (message)
         {
             case ClockMessage.TimerFired: OnTimer(); break;
-            case ClockMessage.ElectionTicked: _isElectionTickOut = false; break;
-            case ClockMessage.NodeTicked: _isNodeTickOut = false; break;
+            case ClockMessage.ElectionTicked: _isElectionTickPending = false; break;
+            case ClockMessage.NodeTicked: _isNodeTickPending = false; break;
             default: Unhandled(message); break;
         }
     }
 
     private void OnTimer()
     {
-        if (!_isElectionTickOut)
+        if (!_isElectionTickPending)
         {
-            _isElectionTickOut = true;
+            _isElectionTickPending = true;
             context.Election.Tell(Tick.Instance);
         }
 
-        if (++_rings % TicksPerNodeTick == 0 && !_isNodeTickOut)
+        if (++_timerEvents % TicksPerNodeTick == 0 && !_isNodeTickPending)
         {
-            _isNodeTickOut = true;
+            _isNodeTickPending = true;
             context.Node.Tell(NodeTick.Instance);
         }
     }

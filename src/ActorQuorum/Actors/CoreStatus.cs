@@ -6,6 +6,6 @@ namespace ActorQuorum.Actors;
 internal sealed record CoreStatus(
     Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, long AppliedIndex, bool CanVote)
 {
-    public static CoreStatus Of(RaftCore core) =>
+    public static CoreStatus From(RaftCore core) =>
         new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.AppliedIndex, core.CanVote);
 }

@@ -18,7 +18,7 @@ internal sealed class ElectionActor(
     : TurnActor(context.Environment, turnLimit)
 {
     private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
-    private CoreStatus _status = CoreStatus.Of(core);
+    private CoreStatus _status = CoreStatus.From(core);
     private bool _hasSnapshotArrived;
 
     /// <summary>The indexes of the entries for which a caller on this node is awaiting a result.</summary>
@@ -63,7 +63,7 @@ internal sealed class ElectionActor(
         log.Received(input.Message);
         if (input.Message is HeartbeatReply reply)
         {
-            tally.Of(reply.From)?.HeartbeatAnswered(reply.Round, context.Now, tally.RoundTripSeconds);
+            tally.FindPeer(reply.From)?.HeartbeatAnswered(reply.Round, context.Now, tally.RoundTripSeconds);
             if (context.WatchesHeartbeats && core.Role == Role.Leader) context.Node.Tell(new MemberAnswered(reply.From));
         }
 
@@ -79,16 +79,16 @@ internal sealed class ElectionActor(
 
     private void Send(RaftMessage message)
     {
-        var peer = tally.Of(message.To);
+        var peer = tally.FindPeer(message.To);
         if (message is Heartbeat heartbeat) peer?.HeartbeatSent(heartbeat.Round, context.Now);
         var wasSent = peers.Send(message);
-        peer?.Count(wasSent);
+        peer?.RecordSend(wasSent);
     }
 
     /// <summary>Checks again that all voters are reachable, because a voter may have crashed since it reported its hash.</summary>
     private void Repair(RepairMember repair)
     {
-        if (core.HearsAllVoters(context.Now)) peers.Send(repair.Member, new DigestMismatch(repair.Check));
+        if (core.AreAllVotersHealthy(context.Now)) peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
     }
 
     private void Apply(Effects effects)
@@ -111,8 +111,8 @@ internal sealed class ElectionActor(
     private void SendToSnapshotActor(Effects effects)
     {
         // A follower can receive only one transfer at a time.
-        if (_sendingSnapshotsTo.Count > 0) _sendingSnapshotsTo.RemoveWhere(Withdraw);
-        foreach (var to in effects.SnapshotsWanted)
+        if (_sendingSnapshotsTo.Count > 0) _sendingSnapshotsTo.RemoveWhere(TryWithdrawSnapshot);
+        foreach (var to in effects.SnapshotRequests)
         {
             _sendingSnapshotsTo.Add(to);
             var follower = core.Followers.First(follower => follower.Id == to);
@@ -125,7 +125,7 @@ internal sealed class ElectionActor(
     }
 
     /// <summary>Cancels a transfer if this node lost leadership, or if the follower caught up or was removed.</summary>
-    private bool Withdraw(MemberId to)
+    private bool TryWithdrawSnapshot(MemberId to)
     {
         foreach (var follower in core.Followers)
             if (follower.Id == to && follower.IsSnapshotting)
@@ -136,11 +136,11 @@ internal sealed class ElectionActor(
 
     private void SendToNodeActor(Effects effects)
     {
-        var status = CoreStatus.Of(core);
-        var membership = MembershipOf(effects);
-        var isNews = status != _status || membership is not null || effects.Accepted.Count > 0 || effects.Refused.Count > 0
+        var status = CoreStatus.From(core);
+        var membership = GetMembershipTurn(effects);
+        var hasChanges = status != _status || membership is not null || effects.Accepted.Count > 0 || effects.Refused.Count > 0
             || effects.Reads.Count > 0 || effects.RoleChanges.Count > 0;
-        if (!isNews) return;
+        if (!hasChanges) return;
         _status = status;
         context.Node.Tell(new ElectionTurn(
             [.. effects.Accepted], [.. effects.Refused], [.. effects.Reads], [.. effects.RoleChanges], status)
@@ -149,7 +149,7 @@ internal sealed class ElectionActor(
         });
     }
 
-    private static MembershipTurn? MembershipOf(Effects effects) =>
+    private static MembershipTurn? GetMembershipTurn(Effects effects) =>
         effects.ChangesDone.Count == 0 && effects.ChangesRefused.Count == 0 && effects.Configuration is null
             ? null
             : new([.. effects.ChangesDone], [.. effects.ChangesRefused], effects.Configuration);

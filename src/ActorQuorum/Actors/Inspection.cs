@@ -15,7 +15,7 @@ namespace ActorQuorum.Actors;
 internal sealed class Inspection(NodeContext context, NodeView view, IPeers peers, Action<NodeInspection> answer)
 {
     private readonly List<QueueLength> _queues = [];
-    private NodeInspection? _seen;
+    private NodeInspection? _result;
 
     /// <summary>Records the mailbox sizes first, so that they do not include the inspection's own messages.</summary>
     public void Begin()
@@ -38,7 +38,7 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
             Role = core.Role, Term = core.Term, Leader = core.Leader, LastIndex = core.Log.LastIndex,
             CommitIndex = core.CommitIndex, AppliedIndex = core.AppliedIndex, CanVote = core.CanVote,
         };
-        _seen = new()
+        _result = new()
         {
             Status = status,
             Vote = core.Vote,
@@ -48,7 +48,7 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
             Followers =
             [
                 .. core.Followers.Select(follower => new FollowerProgress(
-                    follower.Id, follower.MatchIndex, follower.NextIndex, follower.IsProbing, follower.CanVote, follower.UnderWay,
+                    follower.Id, follower.MatchIndex, follower.NextIndex, follower.IsProbing, follower.CanVote, follower.InFlightCount,
                     now - follower.LastHeard)),
             ],
             Peers = [.. status.Members.Where(member => member.Id != core.Self).Select(member => peers.GetConnectionStatus(member.Id))],
@@ -62,7 +62,7 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
         _queues.Add(new("disk gathering", gathering, null));
         _queues.Add(new("disk writing", writing, null));
         _queues.Add(new("reads behind apply", waitingReads, null));
-        answer(_seen! with { Queues = _queues });
+        answer(_result! with { Queues = _queues });
     }
 }
 

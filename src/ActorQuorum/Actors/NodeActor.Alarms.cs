@@ -18,27 +18,27 @@ internal sealed partial class NodeActor
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a report is valid. A member repeats its report, because messages can be lost.</summary>
-    private static readonly TimeSpan s_reportLasts = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
     private readonly LeaderCommand _alarm = new(long.MinValue + 1);
     private readonly SortedDictionary<MemberId, TimeSpan> _shortages = [];
     private readonly Queue<(bool IsActive, AlarmType Type, MemberId Member)> _alarmChanges = new();
     private TimeSpan _nextReport;
-    private TimeSpan _ledSince;
-    private bool _wasShort;
+    private TimeSpan _leaderSince;
+    private bool _wasMemoryLow;
 
     /// <summary>Returns the alarms of the state machine. Null if it has none.</summary>
     public Func<AlarmSet>? Alarms { get; init; }
 
     public AlarmLog? AlarmLog { get; init; }
 
-    private void RestartOwnCommands(CoreStatus before, CoreStatus now)
+    private void RestartLeaderCommands(CoreStatus before, CoreStatus now)
     {
         if (now.Role != Role.Leader || (before.Role == Role.Leader && before.Term == now.Term)) return;
         _compaction.Restart(now.LastIndex);
         _alarm.Restart(now.LastIndex);
         _shortages.Clear();
-        _ledSince = context.Now;
+        _leaderSince = context.Now;
         RestartChecks();
     }
 
@@ -56,10 +56,10 @@ internal sealed partial class NodeActor
         _nextReport = context.Now + s_reportPeriod;
 
         // Ignore a brief memory shortage, because a compaction may resolve it.
-        var isShort = IsMemoryShort && !IsFreeingMemory;
-        if (view.DiskSpace != DiskSpace.Enough || (isShort && _wasShort)) ReportShortage();
+        var isMemoryLow = IsMemoryLow && !IsFreeingMemory;
+        if (view.DiskSpace != DiskSpace.Enough || (isMemoryLow && _wasMemoryLow)) ReportShortage();
         else _shortages.Remove(self);
-        _wasShort = isShort;
+        _wasMemoryLow = isMemoryLow;
         UpdateAlarms();
     }
 
@@ -79,7 +79,7 @@ internal sealed partial class NodeActor
     {
         if (!IsLeading || Alarms is null) return;
         foreach (var (member, reportedAt) in _shortages.ToList())
-            if (context.Now - reportedAt > s_reportLasts)
+            if (context.Now - reportedAt > s_reportLifetime)
                 _shortages.Remove(member);
         if (!_alarm.IsReady(tally.AppliedIndex)) return;
         if (_alarmChanges.TryDequeue(out var change))
@@ -100,7 +100,7 @@ internal sealed partial class NodeActor
         }
 
         // A new leader gives the other members time to report before it clears their alarms.
-        var hasHeardOthers = context.Now - _ledSince > s_reportLasts;
+        var hasHeardOthers = context.Now - _leaderSince > s_reportLifetime;
         foreach (var member in known.Where(member => !_shortages.ContainsKey(member) && (hasHeardOthers || member == self)))
         {
             AlarmLog?.Cleared(member);

@@ -19,13 +19,13 @@ internal sealed partial class NodeActor
     private const long CheckViewId = long.MinValue;
 
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
-    private const int AlarmedChecks = 10;
+    private const int AlarmSpeedupFactor = 10;
 
     private const int ChecksPerTermBits = 20;
 
     private StateCheck? _check;
     private TimeSpan _lastCheck;
-    private bool _haveDiffered;
+    private bool _lastCheckFoundMismatch;
     private long _checks;
     private (MemberId From, DigestRequest Wanted)? _digestRequest;
     private long _answeredDigest;
@@ -43,7 +43,7 @@ internal sealed partial class NodeActor
     {
         _check = null;
         _lastCheck = context.Now;
-        _haveDiffered = false;
+        _lastCheckFoundMismatch = false;
         _alarmChanges.Clear();
     }
 
@@ -52,74 +52,74 @@ internal sealed partial class NodeActor
         if (!IsLeading || CheckInterval is not { } interval) return;
         if (_check is { } check)
         {
-            if (!check.IsOver(context.Now)) return;
+            if (!check.IsFinished(context.Now)) return;
             _check = null;
-            Conclude(check);
+            CompleteCheck(check);
         }
 
         // Read the alarms on every pass, because a new leader may not have applied them yet.
-        var passed = context.Now - _lastCheck;
-        if (passed < interval / AlarmedChecks) return;
-        var isAlarmed = AlarmedMembers().Any();
-        if (passed < interval && !isAlarmed && !_haveDiffered) return;
+        var elapsed = context.Now - _lastCheck;
+        if (elapsed < interval / AlarmSpeedupFactor) return;
+        var isAlarmed = GetCorruptMembers().Any();
+        if (elapsed < interval && !isAlarmed && !_lastCheckFoundMismatch) return;
         _lastCheck = context.Now;
         MemberId[] voters = [.. _membership.Members.Where(member => !member.IsLearner).Select(member => member.Id)];
 
         // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
         if (voters.Length < 2 && !isAlarmed) return;
         var number = (view.Core.Term << ChecksPerTermBits) + ++_checks;
-        var wanted = new DigestRequest(number, tally.AppliedIndex, tally.Revision, tally.CompactedRevision, AuthVersion());
-        _check = new(wanted.Number, self, voters, context.Now, interval / 2);
-        OnDigestRequest(self, wanted);
+        var request = new DigestRequest(number, tally.AppliedIndex, tally.Revision, tally.CompactedRevision, AuthVersion());
+        _check = new(request.Number, self, voters, context.Now, interval / 2);
+        OnDigestRequest(self, request);
         foreach (var voter in voters)
             if (voter != self)
-                peers.Send(voter, wanted);
+                peers.Send(voter, request);
     }
 
-    private void OnDigestRequest(MemberId from, DigestRequest wanted)
+    private void OnDigestRequest(MemberId from, DigestRequest request)
     {
         // A former leader must not interrupt this leader's check.
         if (IsLeading && from != self) return;
-        _digestRequest = (from, wanted);
-        context.Storage.Tell(new ViewRequest(wanted.Index, [CheckViewId]));
+        _digestRequest = (from, request);
+        context.Storage.Tell(new ViewRequest(request.Index, [CheckViewId]));
     }
 
     private void HashView(IStateView state)
     {
-        if (_digestRequest is not { } asked) return;
-        var (from, wanted) = asked;
+        if (_digestRequest is not { } pendingDigest) return;
+        var (from, request) = pendingDigest;
         _digestRequest = null;
 
         // Below the compacted revision, members can differ in which versions they still hold.
-        var isReadable = wanted.Revision >= wanted.Compacted;
-        if (isReadable && state is KeyValueView keys && keys.Revision >= wanted.Revision && keys.Compacted == wanted.Compacted
-            && keys.Auth.Version == wanted.AuthVersion && view.Core.CanVote)
-            context.Snapshots.Tell(new HashState(keys, wanted, from));
+        var isReadable = request.Revision >= request.Compacted;
+        if (isReadable && state is KeyValueView keys && keys.Revision >= request.Revision && keys.Compacted == request.Compacted
+            && keys.Auth.Version == request.AuthVersion && view.Core.CanVote)
+            context.Snapshots.Tell(new HashState(keys, request, from));
         else
-            OnStateHashed(new(from, wanted.Number, null));
+            OnStateHashed(new(from, request.Number, null));
     }
 
     private void OnStateHashed(StateHashed hashed)
     {
         _answeredDigest = hashed.Number;
-        if (hashed.For == self) OnDigestReply(self, new(hashed.Number, hashed.Hash));
-        else peers.Send(hashed.For, new DigestReply(hashed.Number, hashed.Hash));
+        if (hashed.Requester == self) OnDigestReply(self, new(hashed.Number, hashed.Hash));
+        else peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
     }
 
-    private void OnDigestReply(MemberId from, DigestReply told)
+    private void OnDigestReply(MemberId from, DigestReply reply)
     {
-        if (_check is { } check && check.Number == told.Number) check.Add(from, told.Hash, context.Now);
+        if (_check is { } check && check.Number == reply.Number) check.Add(from, reply.Hash, context.Now);
     }
 
-    private void Conclude(StateCheck check)
+    private void CompleteCheck(StateCheck check)
     {
         var verdict = check.Evaluate(_membership);
         _lastCheck = context.Now;
-        _haveDiffered = verdict.IsOpen || !verdict.Damaged.IsEmpty;
+        _lastCheckFoundMismatch = verdict.IsUndecided || !verdict.Damaged.IsEmpty;
         if (!verdict.Agreeing.IsEmpty)
         {
             // This also clears the alarms of removed members.
-            foreach (var member in AlarmedMembers())
+            foreach (var member in GetCorruptMembers())
                 if (verdict.Agreeing.Contains(member) || !_membership.IsVoter(member))
                     ChangeCorruptAlarm(member, isActive: false);
         }
@@ -140,7 +140,7 @@ internal sealed partial class NodeActor
         {
             // A damaged leader must not spread its state, so it hands over. It waits until its own alarm is raised, because the
             // alarm makes the next leader check again soon.
-            if (AlarmedMembers().Contains(self)) context.Election.Tell(new HandOver(verdict.Agreeing[0]));
+            if (GetCorruptMembers().Contains(self)) context.Election.Tell(new HandOver(verdict.Agreeing[0]));
             return;
         }
 
@@ -150,16 +150,16 @@ internal sealed partial class NodeActor
 
     private void ChangeCorruptAlarm(MemberId member, bool isActive)
     {
-        if (AlarmedMembers().Contains(member) != isActive) _alarmChanges.Enqueue((isActive, AlarmType.Corrupt, member));
+        if (GetCorruptMembers().Contains(member) != isActive) _alarmChanges.Enqueue((isActive, AlarmType.Corrupt, member));
     }
 
     /// <summary>The members with a CORRUPT alarm. <see cref="MemberId.None"/> means that the correct state is unknown.</summary>
-    private IEnumerable<MemberId> AlarmedMembers() =>
+    private IEnumerable<MemberId> GetCorruptMembers() =>
         Alarms?.Invoke().Raised.Where(alarm => alarm.Type == AlarmType.Corrupt).Select(alarm => new MemberId(alarm.MemberId)) ?? [];
 
-    private void OnDigestMismatch(MemberId from, DigestMismatch refuted)
+    private void OnDigestMismatch(MemberId from, DigestMismatch mismatch)
     {
-        if (from != view.Core.Leader || refuted.Number != _answeredDigest) return;
+        if (from != view.Core.Leader || mismatch.Number != _answeredDigest) return;
         _answeredDigest = 0;
         AlarmLog?.Repairing(self);
         Repair?.Invoke();

@@ -21,7 +21,7 @@ internal sealed partial class NodeActor
     /// <summary>Null if automatic compaction is disabled.</summary>
     public CompactionSchedule? Compaction { get; init; }
 
-    private void CompactInTime()
+    private void CompactIfDue()
     {
         if (Compaction is null || context.Now < _nextCompaction) return;
         _nextCompaction = context.Now + s_compactionPeriod;

@@ -30,7 +30,7 @@ internal sealed partial class NodeActor
 
     private void OnLeasesChanged(LeaseChanges changes)
     {
-        _leases.Follow(changes, context.Now);
+        _leases.Apply(changes, context.Now);
         tally.Leases = _leases.Count;
 
         // A keep-alive may be waiting to learn whether its lease has expired.
@@ -66,7 +66,7 @@ internal sealed partial class NodeActor
 
     private void OnExpiryRefused(Refused refused)
     {
-        if (_expiries.Remove(refused.RequestId, out var leases)) _leases.GiveBack(leases);
+        if (_expiries.Remove(refused.RequestId, out var leases)) _leases.CancelExpiry(leases);
     }
 
     /// <summary>
@@ -75,9 +75,9 @@ internal sealed partial class NodeActor
     /// <returns>False if the lease's expiry is already proposed. The request then waits for the outcome.</returns>
     private bool PrepareLease(Request request)
     {
-        if (ReadLeaseRequest(request, out var kind) is { } id && Look(kind, id, out _, out _) == LeaseState.Expiring)
+        if (ReadLeaseRequest(request, out var kind) is { } id && RenewOrFindLease(kind, id, out _, out _) == LeaseState.Expiring)
         {
-            _pending.Wait(request);
+            _pending.Defer(request);
             return false;
         }
 
@@ -92,7 +92,7 @@ internal sealed partial class NodeActor
     {
         if (!IsLeading)
         {
-            PutBack(request);
+            Requeue(request);
             return;
         }
 
@@ -103,11 +103,11 @@ internal sealed partial class NodeActor
         }
         else
         {
-            switch (Look(kind, id, out var ttlSeconds, out var grantedTtlSeconds))
+            switch (RenewOrFindLease(kind, id, out var ttlSeconds, out var grantedTtlSeconds))
             {
-                case LeaseState.Expiring: _pending.Wait(request); return;
+                case LeaseState.Expiring: _pending.Defer(request); return;
                 case LeaseState.Unknown: result = Refusal.NoSuchLease.At(view.Revision); break;
-                default: result = new(0, null, view.Revision, LeaseAnswers.Of(id, ttlSeconds, grantedTtlSeconds)); break;
+                default: result = new(0, null, view.Revision, LeaseAnswers.Encode(id, ttlSeconds, grantedTtlSeconds)); break;
             }
         }
 
@@ -116,12 +116,12 @@ internal sealed partial class NodeActor
     }
 
     private static long? ReadLeaseRequest(Request request, out CommandKind kind) =>
-        Command.TryOpen(request.Payload, out kind, out var message) && Command.IsForLeader(request.Payload)
+        Command.TryDecode(request.Payload, out kind, out var message) && Command.IsForLeader(request.Payload)
         && LeaseFields.Read(message, out var fields) is null
             ? fields.Id
             : null;
 
-    private LeaseState Look(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
+    private LeaseState RenewOrFindLease(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
     {
         grantedTtlSeconds = 0;
         if (kind == CommandKind.LeaseKeepAlive) return _leases.Renew(id, context.Now, out ttlSeconds);

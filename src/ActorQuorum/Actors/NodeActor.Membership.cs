@@ -13,11 +13,11 @@ internal sealed partial class NodeActor
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
     private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
 
-    private readonly SortedDictionary<MemberId, TimeSpan> _parting = [];
+    private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
     private ImmutableArray<MemberId> _connected = [];
     private Membership _membership = Membership.Empty;
 
-    private void AskForChange(Request request)
+    private void ProposeChange(Request request)
     {
         if (!MembershipChange.TryDecode(request.Payload.Span, out var change))
         {
@@ -45,13 +45,13 @@ internal sealed partial class NodeActor
     {
         switch (refused.Refusal)
         {
-            case MembershipRefusal.NotLeader: PutBack(request); break;
-            case MembershipRefusal.NotReady: _pending.Wait(request); break;
-            default: Fail(request, ErrorOf(refused.Refusal), refused.Text); break;
+            case MembershipRefusal.NotLeader: Requeue(request); break;
+            case MembershipRefusal.NotReady: _pending.Defer(request); break;
+            default: Fail(request, ToError(refused.Refusal), refused.Text); break;
         }
     }
 
-    private static QuorumError ErrorOf(MembershipRefusal refusal) => refusal switch
+    private static QuorumError ToError(MembershipRefusal refusal) => refusal switch
     {
         MembershipRefusal.ChangeInProgress => QuorumError.ChangeInProgress,
         MembershipRefusal.AlreadyMember => QuorumError.AlreadyAMember,
@@ -68,42 +68,42 @@ internal sealed partial class NodeActor
     /// Connects to all members of the latest configuration, committed or not, because a new member has to receive the log.
     /// Disconnects a removed member only after the removal is committed and the core has notified the member.
     /// </summary>
-    private void Follow(ConfigurationInUse configuration)
+    private void ApplyConfiguration(ConfigurationInUse configuration)
     {
-        view.Follow(configuration);
+        view.ApplyConfiguration(configuration);
         _membership = configuration.Latest;
         if (_membership.Members.IsEmpty) return;
-        var wanted = new SortedSet<MemberId>();
+        var peersToKeep = new SortedSet<MemberId>();
         foreach (var member in configuration.Latest.Members.Concat(configuration.Departing))
         {
             if (member.Id == self) continue;
-            wanted.Add(member.Id);
-            var known = view.MemberOf(member);
+            peersToKeep.Add(member.Id);
+            var known = view.ToMemberInfo(member);
             if (known.PeerAddress.Length > 0) peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
-            if (tally.Of(member.Id) is null) tally.AddPeer(member.Id, known.Name);
-            _parting.Remove(member.Id);
+            if (tally.FindPeer(member.Id) is null) tally.AddPeer(member.Id, known.Name);
+            _pendingDisconnects.Remove(member.Id);
         }
 
-        foreach (var gone in Connected())
-            if (!wanted.Contains(gone) && configuration.IsCommitted)
-                _parting.TryAdd(gone, context.Now + s_disconnectDelay);
+        foreach (var peer in GetConnectedMembers())
+            if (!peersToKeep.Contains(peer) && configuration.IsCommitted)
+                _pendingDisconnects.TryAdd(peer, context.Now + s_disconnectDelay);
             else
-                wanted.Add(gone);
-        _connected = [.. wanted];
+                peersToKeep.Add(peer);
+        _connected = [.. peersToKeep];
     }
 
     /// <summary>Returns the connected members. At first, these are the configured ones.</summary>
-    private IEnumerable<MemberId> Connected() =>
+    private IEnumerable<MemberId> GetConnectedMembers() =>
         _connected.IsEmpty ? view.FirstMembers.Select(member => member.Id).Where(id => id != self) : _connected;
 
-    private void PartInTime()
+    private void DisconnectRemovedMembers()
     {
-        if (_parting.Count == 0) return;
-        foreach (var (gone, due) in _parting.ToList())
+        if (_pendingDisconnects.Count == 0) return;
+        foreach (var (peer, due) in _pendingDisconnects.ToList())
         {
-            if (context.Now < due || gone == view.Core.Leader) continue;
-            _parting.Remove(gone);
-            peers.Disconnect(gone);
+            if (context.Now < due || peer == view.Core.Leader) continue;
+            _pendingDisconnects.Remove(peer);
+            peers.Disconnect(peer);
         }
     }
 }

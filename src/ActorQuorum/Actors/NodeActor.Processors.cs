@@ -16,18 +16,18 @@ internal sealed partial class NodeActor
     private void CheckProcessorsAsLeader(CoreStatus before, CoreStatus now)
     {
         if (now.Role == Role.Leader && (before.Role != Role.Leader || before.Term != now.Term))
-            Availability?.Begin(Connected(), context.Now);
+            Availability?.Begin(GetConnectedMembers(), context.Now);
     }
 
     /// <summary>
     /// Returns whether a command can be appended to the log now. If not, fails the request, or defers it until every member has
     /// reported its processors.
     /// </summary>
-    private bool CanLog(Request request)
+    private bool TryAdmitCommand(Request request)
     {
         if (request.Processor is not { } processor || Availability is null) return true;
         if (Availability.Admits(processor, context.Now, out var rejection)) return true;
-        if (rejection is null) _pending.Wait(request);
+        if (rejection is null) _pending.Defer(request);
         else Fail(request, QuorumError.UnknownProcessor, rejection);
         return false;
     }
@@ -35,12 +35,12 @@ internal sealed partial class NodeActor
     /// <summary>Returns an error message if the command is still waiting for members to report their processors.</summary>
     private string? ExplainWait(Request request) =>
         request is { Stage: RequestStage.Waiting, Processor: { } processor } && view.Core.Leader == self
-        && Availability?.Awaited(context.Now) is { Count: > 0 } awaited
+        && Availability?.GetPendingMembers(context.Now) is { Count: > 0 } awaited
             ? ProcessorRefusal.NoAnswer(processor, awaited)
             : null;
 
-    private void OnProcessorsReply(MemberId from, ProcessorsReply told)
+    private void OnProcessorsReply(MemberId from, ProcessorsReply reply)
     {
-        if (view.Core.Leader == self && Availability?.RecordProcessors(from, told.Number, told.Names) == true) RouteWaiting();
+        if (view.Core.Leader == self && Availability?.RecordProcessors(from, reply.Number, reply.Names) == true) RouteWaiting();
     }
 }

@@ -26,7 +26,7 @@ internal sealed partial class NodeActor
     /// <summary>Dissertation §6.4: a follower answers from its own state at the read index. The leader sends no data.</summary>
     private void FetchView(ReadReady ready)
     {
-        var isOwnAmongThem = false;
+        var needsLocalView = false;
         foreach (var id in ready.RequestIds)
         {
             if (_pending.Find(id) is not { } request) continue;
@@ -37,10 +37,10 @@ internal sealed partial class NodeActor
             }
 
             request.Stage = RequestStage.InStorage;
-            isOwnAmongThem = true;
+            needsLocalView = true;
         }
 
-        if (isOwnAmongThem) context.Storage.Tell(new ViewRequest(ready.Index, ready.RequestIds));
+        if (needsLocalView) context.Storage.Tell(new ViewRequest(ready.Index, ready.RequestIds));
     }
 
     private void OnViewReady(ViewReady ready)
@@ -50,7 +50,7 @@ internal sealed partial class NodeActor
             if (id == CheckViewId) HashView(ready.View);
             if (_pending.Find(id) is not { } request) continue;
             if (request.Kind == RequestKind.Lease) AnswerLease(request);
-            else if (_pending.Remove(request)) request.ReplyTo.Show(ready.View);
+            else if (_pending.Remove(request)) request.ReplyTo.AnswerFrom(ready.View);
         }
     }
 }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Actors;
 /// <content>Routes each request to the local core, the local state machine or the leader.</content>
 internal sealed partial class NodeActor
 {
-    private void Take(Request request)
+    private void Accept(Request request)
     {
         if (_shutdown is { } reason)
         {
@@ -62,9 +62,9 @@ internal sealed partial class NodeActor
             Fail(request, QuorumError.NotAMember,
                 $"{view.NameOf(self)} was removed from its cluster: send the request to a member, or add this node again");
         }
-        else if (view.Core.Leader.IsNone || !_outbox.Send(view.Core.Leader, ForwardOf(request)))
+        else if (view.Core.Leader.IsNone || !_outbox.Send(view.Core.Leader, CreateForward(request)))
         {
-            _pending.Wait(request);
+            _pending.Defer(request);
         }
         else
         {
@@ -78,18 +78,18 @@ internal sealed partial class NodeActor
     {
         if (request.Kind == RequestKind.Command && ValidateSpace(request) is { } why)
         {
-            if (WillHaveSpace) _pending.Wait(request);
+            if (WillHaveSpace) _pending.Defer(request);
             else Fail(request, QuorumError.NoSpace, why);
             return;
         }
 
         if (request.Kind == RequestKind.Change)
         {
-            AskForChange(request);
+            ProposeChange(request);
             return;
         }
 
-        if (!CanLog(request) || (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;
+        if (!TryAdmitCommand(request) || (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;
         if (request.Kind == RequestKind.Command) tally.Proposals++;
         request.Stage = RequestStage.InCore;
         context.Election.Tell(request.Kind == RequestKind.Command
@@ -97,7 +97,7 @@ internal sealed partial class NodeActor
             : new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
     }
 
-    private Forward ForwardOf(Request request) =>
+    private Forward CreateForward(Request request) =>
         new(request.Id, request.Kind, request.Kind == RequestKind.Query ? default : request.Payload, request.Deadline - context.Now);
 
     private void OnRefused(Refused refused)
@@ -114,16 +114,16 @@ internal sealed partial class NodeActor
             Fail(request, QuorumError.Overloaded,
                 "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
         else
-            PutBack(request);
+            Requeue(request);
     }
 
     /// <summary>
     /// Retries a request that had no effect. A local request waits for the next leader, and a forwarded one goes back to its sender.
     /// </summary>
-    private void PutBack(Request request)
+    private void Requeue(Request request)
     {
         if (request.IsForwarded) Fail(request, QuorumError.NoLeader, "this member is no longer the leader");
-        else _pending.Wait(request);
+        else _pending.Defer(request);
     }
 
     private void RouteWaiting()
@@ -134,19 +134,19 @@ internal sealed partial class NodeActor
     private void OnCommandsApplied(ImmutableArray<AppliedCommand> commands)
     {
         // A replaced entry can never be committed (log matching), so its command was not applied and is safe to retry.
-        foreach (var request in _pending.Applied(commands, tally.ProposalSeconds, context.Now)) PutBack(request);
+        foreach (var request in _pending.CompleteApplied(commands, tally.ProposalSeconds, context.Now)) Requeue(request);
         if (tally.SurplusRevision > 0) ProposeCompaction(tally.SurplusRevision);
         if (!view.Core.Leader.IsNone) RouteWaiting();
     }
 
-    private void TakeForwarded(MemberId from, Forward forward)
+    private void AcceptForwarded(MemberId from, Forward forward)
     {
         tally.ReceivedForwarded++;
         var reply = new ReplyToPeer(_outbox, from, forward);
         if (_pending.IsFull)
             reply.Fail(QuorumError.Overloaded, $"overloaded: {_pending.Count} requests are pending on the leader; retry later");
         else
-            Take(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
+            Accept(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
     }
 
     private void OnForwardReply(MemberId from, ForwardReply reply)
@@ -164,7 +164,7 @@ internal sealed partial class NodeActor
         else if (reply.Error is QuorumError.NoLeader or QuorumError.Stopped)
         {
             // The request had no effect, so it is safe to retry.
-            _pending.Wait(request);
+            _pending.Defer(request);
         }
         else
         {
@@ -177,21 +177,21 @@ internal sealed partial class NodeActor
     /// </summary>
     private void OnPeerLost(MemberId peer)
     {
-        if (tally.Of(peer) is { } counted) counted.Lost++;
+        if (tally.FindPeer(peer) is { } peerTally) peerTally.ConnectionsLost++;
         context.Election.Tell(new Unreachable(peer));
         if (view.Core.Leader == self) Availability?.RecordDisconnect(peer, context.Now);
-        foreach (var request in _pending.Forwarded())
+        foreach (var request in _pending.GetForwarded())
         {
             if (request.ForwardedTo != peer) continue;
             if (request.IsQuery)
-                _pending.Wait(request);
+                _pending.Defer(request);
             else
                 Fail(request, QuorumError.OutcomeUnknown,
                     $"the connection to the leader {view.NameOf(peer)} was lost before the answer arrived");
         }
     }
 
-    private void GiveUp(Request request)
+    private void FailOverdue(Request request)
     {
         var timeout = $"{request.Timeout.TotalSeconds:0.###} s";
         if (ExplainWait(request) is { } reason)
@@ -215,7 +215,7 @@ internal sealed partial class NodeActor
     private void Fail(Request request, QuorumError error, string message)
     {
         if (!_pending.Remove(request)) return;
-        tally.Failed(error);
+        tally.RecordFailure(error);
         request.ReplyTo.Fail(error, message);
     }
 }

@@ -10,9 +10,9 @@ namespace ActorQuorum.Actors;
 internal sealed partial class NodeActor
 {
     /// <summary>The maximum command size while space is low. Large enough for any reasonable delete.</summary>
-    private const int FreeingSizeBytes = 64 << 10;
+    private const int MaxLowSpaceCommandBytes = 64 << 10;
 
-    private bool IsMemoryShort => tally.StateSizeBytes >= tally.StateQuotaBytes;
+    private bool IsMemoryLow => tally.StateSizeBytes >= tally.StateQuotaBytes;
 
     /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
     private bool IsFreeingMemory => tally.IsFreeingMemory || (IsLeading && tally.SurplusRevision > 0);
@@ -26,11 +26,11 @@ internal sealed partial class NodeActor
     private string? ValidateSpace(Request request)
     {
         var disk = view.DiskSpace;
-        if (disk == DiskSpace.Enough && !IsMemoryShort && !HasSpaceAlarm) return null;
-        if (disk != DiskSpace.VeryLow && request.Payload.Length <= FreeingSizeBytes && !Command.NeedsSpace(request.Payload)) return null;
+        if (disk == DiskSpace.Enough && !IsMemoryLow && !HasSpaceAlarm) return null;
+        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload)) return null;
         return disk != DiskSpace.Enough
             ? "the leader's disk is nearly full; free some space, and writes continue automatically"
-            : !IsMemoryShort ? "the alarm NOSPACE is active; free space on the disks of the affected members, or delete keys"
+            : !IsMemoryLow ? "the alarm NOSPACE is active; free space on the disks of the affected members, or delete keys"
             : $"the store has {tally.StateSizeBytes} bytes, and its quota is {tally.StateQuotaBytes}; delete keys, or raise storage.quota";
     }
 }

@@ -30,7 +30,7 @@ internal sealed partial class NodeActor
         {
             if (member.Id == self)
             {
-                survey.Add(new(member, IsConnected: true, Summarize()), isAsked: false);
+                survey.Add(new(member, IsConnected: true, Summarize()), expectsReply: false);
                 continue;
             }
 
@@ -40,7 +40,7 @@ internal sealed partial class NodeActor
             survey.Add(new(member, isConnected, Summary: null), isAsked);
         }
 
-        if (!survey.TryEnd(context.Now)) _surveys.Add(survey);
+        if (!survey.TryComplete(context.Now)) _surveys.Add(survey);
     }
 
     private void OnSummaryReply(MemberId from, SummaryReply reply)
@@ -51,7 +51,7 @@ internal sealed partial class NodeActor
 
     private void EndSurveys()
     {
-        if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryEnd(context.Now));
+        if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryComplete(context.Now));
     }
 
     private NodeSummary Summarize()

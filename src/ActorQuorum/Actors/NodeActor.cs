@@ -24,7 +24,7 @@ internal sealed partial class NodeActor(
     private readonly PendingRequests _pending = pending;
     private readonly RequestOutbox _outbox = new(peers);
     private ShutdownReason? _shutdown;
-    private long _ledTerm;
+    private long _lastTermWithLeader;
 
     public required LeaderlessLog Leaderless { get; init; }
 
@@ -43,7 +43,7 @@ internal sealed partial class NodeActor(
             case ViewReady ready: OnViewReady(ready); break;
             case StateInstalled installed: OnStateInstalled(installed); break;
             case LeasesChanged(var changes): OnLeasesChanged(changes); break;
-            case ClientRequest(var request): Take(request); break;
+            case ClientRequest(var request): Accept(request); break;
             case RequestCancelled(var request): _pending.Remove(request); break;
             case NodeTick: OnTick(); break;
             case StateHashed hashed: OnStateHashed(hashed); break;
@@ -65,22 +65,22 @@ internal sealed partial class NodeActor(
         RouteReads();
         foreach (var unsent in _outbox.Flush())
             if (_pending.Find(unsent.RequestId) is { Stage: RequestStage.Forwarded } request)
-                _pending.Wait(request);
+                _pending.Defer(request);
     }
 
     private void OnElectionTurn(ElectionTurn turn)
     {
         var before = view.Core;
-        Count(turn.Status);
+        UpdateMetrics(turn.Status);
         view.Core = turn.Status;
-        if (turn.Membership?.Configuration is { } configuration) Follow(configuration);
+        if (turn.Membership?.Configuration is { } configuration) ApplyConfiguration(configuration);
         CheckProcessorsAsLeader(before, turn.Status);
         RestartLeases(before, turn.Status);
-        RestartOwnCommands(before, turn.Status);
+        RestartLeaderCommands(before, turn.Status);
         foreach (var change in turn.RoleChanges)
         {
             roles.Write(change);
-            tally.Changed(change);
+            tally.RecordRoleChange(change);
             _elections.Add(change, context.Now);
             view.Announce(change);
         }
@@ -90,29 +90,29 @@ internal sealed partial class NodeActor(
             OnExpiryLogged(accepted);
             _compaction.Logged(accepted);
             _alarm.Logged(accepted);
-            _pending.Logged(accepted);
+            _pending.MarkLogged(accepted);
         }
 
         foreach (var refused in turn.Refused) OnRefused(refused);
         if (turn.Membership is { } membership) OnMembershipTurn(membership);
         foreach (var ready in turn.Reads) FetchView(ready);
         if (turn.Status.Leader != before.Leader && !turn.Status.Leader.IsNone) RetryQueries(turn.Status.Leader);
-        if (CanGoOn(turn, before.Leader) || (view.IsDetached && turn.Membership?.Configuration is not null)) RouteWaiting();
+        if (CanRetryWaiting(turn, before.Leader) || (view.IsDetached && turn.Membership?.Configuration is not null)) RouteWaiting();
     }
 
     /// <summary>A former leader may never answer. Queries are retried. Commands are not, because they may have taken effect.</summary>
     private void RetryQueries(MemberId leader)
     {
-        foreach (var request in _pending.Forwarded())
+        foreach (var request in _pending.GetForwarded())
             if (request.IsQuery && request.ForwardedTo != leader)
-                _pending.Wait(request);
+                _pending.Defer(request);
     }
 
-    private void Count(CoreStatus status)
+    private void UpdateMetrics(CoreStatus status)
     {
-        tally.Advanced(status.CommitIndex);
-        if (status.Leader.IsNone || status.Term == _ledTerm) return;
-        _ledTerm = status.Term;
+        tally.RecordCommitIndex(status.CommitIndex);
+        if (status.Leader.IsNone || status.Term == _lastTermWithLeader) return;
+        _lastTermWithLeader = status.Term;
         tally.LeaderChanges++;
     }
 
@@ -120,28 +120,28 @@ internal sealed partial class NodeActor(
     /// Whether waiting requests can be retried now. While a leader is handing over, its own core refuses requests. They then wait
     /// for the next tick, because an immediate retry would loop.
     /// </summary>
-    private bool CanGoOn(ElectionTurn turn, MemberId hadLeader)
+    private bool CanRetryWaiting(ElectionTurn turn, MemberId previousLeader)
     {
         var leader = turn.Status.Leader;
-        return !leader.IsNone && (leader != hadLeader || (!turn.Refused.IsEmpty && leader != self));
+        return !leader.IsNone && (leader != previousLeader || (!turn.Refused.IsEmpty && leader != self));
     }
 
     private void OnPeerMessage(MemberId from, PeerMessage message)
     {
         switch (message)
         {
-            case Forward forward: TakeForwarded(from, forward); break;
+            case Forward forward: AcceptForwarded(from, forward); break;
             case ForwardReply reply: OnForwardReply(from, reply); break;
             case RequestBatch(var forwards, var replies):
-                foreach (var forward in forwards) TakeForwarded(from, forward);
+                foreach (var forward in forwards) AcceptForwarded(from, forward);
                 foreach (var reply in replies) OnForwardReply(from, reply);
                 break;
-            case ProcessorsRequest(var number): peers.Send(from, new ProcessorsReply(number, Availability?.Own ?? [])); break;
+            case ProcessorsRequest(var number): peers.Send(from, new ProcessorsReply(number, Availability?.LocalProcessors ?? [])); break;
             case SpaceShortage: OnShortage(from); break;
-            case DigestRequest wanted: OnDigestRequest(from, wanted); break;
-            case DigestReply told: OnDigestReply(from, told); break;
-            case DigestMismatch refuted: OnDigestMismatch(from, refuted); break;
-            case ProcessorsReply told: OnProcessorsReply(from, told); break;
+            case DigestRequest request: OnDigestRequest(from, request); break;
+            case DigestReply reply: OnDigestReply(from, reply); break;
+            case DigestMismatch mismatch: OnDigestMismatch(from, mismatch); break;
+            case ProcessorsReply reply: OnProcessorsReply(from, reply); break;
             case SummaryRequest(var number): peers.Send(from, new SummaryReply(number, Summarize())); break;
             case SummaryReply reply: OnSummaryReply(from, reply); break;
 
@@ -157,16 +157,16 @@ internal sealed partial class NodeActor(
         if (context.AreSnapshotsBusy) context.Snapshots.Tell(SnapshotTick.Instance);
 
         // Writes normally trigger measuring the disk and freeing memory. While they are refused, the tick has to do it.
-        if (view.DiskSpace != DiskSpace.Enough || IsMemoryShort) context.Storage.Tell(CheckSpace.Instance);
+        if (view.DiskSpace != DiskSpace.Enough || IsMemoryLow) context.Storage.Tell(CheckSpace.Instance);
         if (context.IsMarkDue) context.Storage.Tell(MarkLog.Instance);
-        PartInTime();
+        DisconnectRemovedMembers();
         ExpireLeases();
-        CompactInTime();
+        CompactIfDue();
         WatchSpace();
         CheckStates();
         EndSurveys();
         Leaderless.Check(context.Now);
-        foreach (var request in _pending.Overdue(context.Now)) GiveUp(request);
+        foreach (var request in _pending.GetOverdue(context.Now)) FailOverdue(request);
         if (!view.Core.Leader.IsNone) RouteWaiting();
     }
 
@@ -176,8 +176,8 @@ internal sealed partial class NodeActor(
         _shutdown = reason;
         foreach (var request in _pending.All())
         {
-            var isUndone = request.Stage == RequestStage.Waiting || request.IsQuery;
-            if (isUndone) Fail(request, reason.Error, reason.Text);
+            var hadNoEffect = request.Stage == RequestStage.Waiting || request.IsQuery;
+            if (hadNoEffect) Fail(request, reason.Error, reason.Text);
             else Fail(request, QuorumError.OutcomeUnknown, reason.Unanswered);
         }
 

@@ -63,10 +63,10 @@ internal sealed record StateInstalled(SnapshotMetadata Metadata) : NodeMessage;
 internal sealed record LeasesChanged(LeaseChanges Changes) : NodeMessage;
 
 /// <summary>This node's state was hashed.</summary>
-/// <param name="For">The leader that asked for it.</param>
+/// <param name="Requester">The leader that asked for it.</param>
 /// <param name="Number">The number of the check.</param>
 /// <param name="Hash">The hash. Null if the requested revision is not available.</param>
-internal sealed record StateHashed(MemberId For, long Number, ulong? Hash) : NodeMessage;
+internal sealed record StateHashed(MemberId Requester, long Number, ulong? Hash) : NodeMessage;
 
 /// <summary>An operator asks this node to hand over leadership.</summary>
 /// <param name="Successor">The next leader. None means the follower with the most entries.</param>

@@ -14,7 +14,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     private bool _wasMember;
     private volatile CoreStatus _core = new(Role.Follower, 0, MemberId.None, 0, 0, 0, false);
     private volatile DiskSpace _diskSpace;
-    private readonly Lock _announcing = new();
+    private readonly Lock _announceLock = new();
     private bool _isSilent;
 
     /// <summary>Raised on the NodeActor's turn when the role, term or leader changes.</summary>
@@ -49,7 +49,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
             return new()
             {
                 ClusterId = clusterId,
-                Self = Own(Members),
+                Self = GetSelf(Members),
                 Members = Members,
                 Role = core.Role,
                 Term = core.Term,
@@ -83,10 +83,10 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     public bool IsDetached => _isDetached;
 
     /// <summary>Adopts the members of the latest committed configuration. Before there is one, the configured members are used.</summary>
-    public void Follow(ConfigurationInUse configuration)
+    public void ApplyConfiguration(ConfigurationInUse configuration)
     {
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
-        _members = [.. configuration.Latest.Members.Select(MemberOf).OrderBy(member => member.Name, StringComparer.Ordinal)];
+        _members = [.. configuration.Latest.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
 
         // A joining node may replay a configuration from before it was added. That is not a removal.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
@@ -95,14 +95,14 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     }
 
     /// <summary>Converts a member from the log, filling in missing details from the configured members.</summary>
-    public MemberInfo MemberOf(ClusterMember member)
+    public MemberInfo ToMemberInfo(ClusterMember member)
     {
-        var file = firstMembers.FirstOrDefault(other => other.Id == member.Id);
-        var contact = member.Contact.Or(new(file?.Name ?? "", file?.PeerAddress ?? "", file?.ClientAddress ?? ""));
+        var configured = firstMembers.FirstOrDefault(other => other.Id == member.Id);
+        var contact = member.Contact.Or(new(configured?.Name ?? "", configured?.PeerAddress ?? "", configured?.ClientAddress ?? ""));
         return new(member.Id, contact.Name, contact.Peer, contact.Client) { IsLearner = member.IsLearner };
     }
 
-    private MemberInfo Own(IReadOnlyList<MemberInfo> members)
+    private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)
     {
         foreach (var member in members)
             if (member.Id == self.Id)
@@ -111,12 +111,12 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     }
 
     public ScriptRole RoleAt(RoleChange change) =>
-        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.OfTerm(change.Term));
+        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
 
     /// <summary>Notifies the listeners, unless <see cref="Silence"/> was called.</summary>
     public void Announce(RoleChange change)
     {
-        lock (_announcing)
+        lock (_announceLock)
         {
             if (!_isSilent) RoleChanged?.Invoke(change);
         }
@@ -127,6 +127,6 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// </summary>
     public void Silence()
     {
-        lock (_announcing) _isSilent = true;
+        lock (_announceLock) _isSilent = true;
     }
 }

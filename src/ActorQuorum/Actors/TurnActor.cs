@@ -13,7 +13,7 @@ internal abstract class TurnActor : ActorBase
     private readonly ActorEnvironment _environment;
     private readonly ActorCell _cell;
     private readonly int _limit;
-    private int _left;
+    private int _remainingInTurn;
 
     protected TurnActor(ActorEnvironment environment, int turnLimit)
     {
@@ -31,13 +31,13 @@ internal abstract class TurnActor : ActorBase
 
     protected sealed override bool Receive(object message)
     {
-        if (_environment.Lifetime.IsOver) return true;
+        if (_environment.Lifetime.HasEnded) return true;
         try
         {
-            if (_left == 0) _left = _environment.LimitTurn?.Invoke(_cell.NumberOfMessages + 1) ?? _limit;
+            if (_remainingInTurn == 0) _remainingInTurn = _environment.LimitTurn?.Invoke(_cell.NumberOfMessages + 1) ?? _limit;
             Handle(message);
-            if (--_left > 0 && _cell.HasMessages) return true;
-            _left = 0;
+            if (--_remainingInTurn > 0 && _cell.HasMessages) return true;
+            _remainingInTurn = 0;
             EndTurn();
         }
 #pragma warning disable CA1031 // Fail-stop: no other actor of the node handles another message. Akka's supervision would act too late.

@@ -31,7 +31,7 @@ internal struct AccessRules
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
         if (auth.FindUser(caller, out var user) is { } refusal) return refusal;
-        return user.IsRoot || new AccessRules(auth, user, leases).Permit(kind, request) ? null : AuthRefusal.Denied;
+        return user.IsRoot || new AccessRules(auth, user, leases).IsPermitted(kind, request) ? null : AuthRefusal.Denied;
     }
 
     /// <summary>Checks a request that only root may send.</summary>
@@ -48,55 +48,55 @@ internal struct AccessRules
         !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
         : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRefusal.Denied);
 
-    private bool Permit(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    private bool IsPermitted(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
-        CommandKind.Range => RangeFields.Read(request, out var range) is not null || Permit(range),
-        CommandKind.Put => PutFields.Read(request, out var put) is not null || Permit(put),
-        CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || Permit(delete),
-        CommandKind.Txn => TxnFields.Read(request, out var txn) is not null || Permit(txn),
+        CommandKind.Range => RangeFields.Read(request, out var range) is not null || IsPermitted(range),
+        CommandKind.Put => PutFields.Read(request, out var put) is not null || IsPermitted(put),
+        CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || IsPermitted(delete),
+        CommandKind.Txn => TxnFields.Read(request, out var txn) is not null || IsPermitted(txn),
         CommandKind.LeaseGrant or CommandKind.LeaseTimeToLive => true,
         CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>
-            LeaseFields.Read(request, out var lease) is not null || Permit(KeyAccess.Write, lease.Id),
-        CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || Permit(KeyAccess.Read, lease.Id),
-        CommandKind.Leases => PermitAll(KeyAccess.Read, _leases.All),
+            LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Write, lease.Id),
+        CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Read, lease.Id),
+        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, _leases.All),
         _ => false,
     };
 
-    private bool Permit(in RangeFields range) => Permit(KeyAccess.Read, range.Interval);
+    private bool IsPermitted(in RangeFields range) => IsPermitted(KeyAccess.Read, range.Interval);
 
-    private bool Permit(in PutFields put)
+    private bool IsPermitted(in PutFields put)
     {
         var key = new KeyInterval(put.Key, default);
-        return Permit(KeyAccess.Write, key) && PermitLeaseOfPut(put.Lease) && (!put.WantsPrevious || Permit(KeyAccess.Read, key));
+        return IsPermitted(KeyAccess.Write, key) && CanAttachToLease(put.Lease) && (!put.WantsPrevious || IsPermitted(KeyAccess.Read, key));
     }
 
-    private bool PermitLeaseOfPut(long id) => id == 0 || !(_checkedLeases ??= []).Add(id) || Permit(KeyAccess.Write, id);
+    private bool CanAttachToLease(long id) => id == 0 || !(_checkedLeases ??= []).Add(id) || IsPermitted(KeyAccess.Write, id);
 
-    private bool Permit(in DeleteRangeFields delete) =>
-        Permit(KeyAccess.Write, delete.Interval) && (!delete.WantsPrevious || Permit(KeyAccess.Read, delete.Interval));
+    private bool IsPermitted(in DeleteRangeFields delete) =>
+        IsPermitted(KeyAccess.Write, delete.Interval) && (!delete.WantsPrevious || IsPermitted(KeyAccess.Read, delete.Interval));
 
     /// <summary>Both branches must be permitted, because the comparisons have not been evaluated yet.</summary>
-    private bool Permit(TxnFields txn)
+    private bool IsPermitted(TxnFields txn)
     {
         foreach (ref readonly var compare in txn.Compares)
-            if (!Permit(KeyAccess.Read, compare.Interval)) return false;
-        return Permit(txn.Success) && Permit(txn.Failure);
+            if (!IsPermitted(KeyAccess.Read, compare.Interval)) return false;
+        return IsPermitted(txn.Success) && IsPermitted(txn.Failure);
     }
 
-    private bool Permit(ReadOnlySpan<TxnOperation> operations)
+    private bool IsPermitted(ReadOnlySpan<TxnOperation> operations)
     {
         foreach (ref readonly var operation in operations)
         {
             var isPermitted = operation.Nested is { } nested
-                ? Permit(nested)
-                : Permit(KindOf(operation.Kind), operation.Request);
+                ? IsPermitted(nested)
+                : IsPermitted(ToCommandKind(operation.Kind), operation.Request);
             if (!isPermitted) return false;
         }
 
         return true;
     }
 
-    private static CommandKind KindOf(TxnOperationKind kind) => kind switch
+    private static CommandKind ToCommandKind(TxnOperationKind kind) => kind switch
     {
         TxnOperationKind.Range => CommandKind.Range,
         TxnOperationKind.Put => CommandKind.Put,
@@ -104,13 +104,13 @@ internal struct AccessRules
         _ => throw new InvalidOperationException($"Unexpected operation kind {kind} in a validated transaction."),
     };
 
-    private bool Permit(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
+    private bool IsPermitted(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
 
     /// <summary>A caller needs access to all keys of a lease, because the lease decides when they are deleted.</summary>
-    private readonly bool Permit(KeyAccess access, long leaseId) =>
+    private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
         _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
 
-    private readonly bool PermitAll(KeyAccess access, IEnumerable<Lease> leases)
+    private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)
     {
         foreach (var lease in leases)
             if (!_auth.Permits(_user, access, lease.Keys)) return false;

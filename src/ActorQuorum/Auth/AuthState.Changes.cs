@@ -11,7 +11,7 @@ internal sealed partial class AuthState
     /// <summary>Returns the new state, or this instance if the change has no effect or is refused.</summary>
     public AuthState Apply(AuthChange change, out Refusal? refusal)
     {
-        var (next, why) = change.Kind switch
+        var (next, reason) = change.Kind switch
         {
             AuthChange.Types.Kind.Enable => Enable(change.Secret.Memory),
             AuthChange.Types.Kind.Disable => (IsEnabled ? With(isEnabled: false) : this, null),
@@ -26,13 +26,13 @@ internal sealed partial class AuthState
             AuthChange.Types.Kind.RevokePermission => RevokePermission(change.Role, change.Permission),
             _ => Refused(Refusal.UnknownCommand),
         };
-        refusal = why;
+        refusal = reason;
         return next;
     }
 
-    private static AuthUser Without(AuthUser user, string role) => user with { Roles = user.Roles.Remove(role) };
+    private static AuthUser WithoutRole(AuthUser user, string role) => user with { Roles = user.Roles.Remove(role) };
 
-    private static bool IsRange(KeyInterval interval) =>
+    private static bool IsValidInterval(KeyInterval interval) =>
         !interval.Start.IsEmpty
         && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
 
@@ -83,7 +83,7 @@ internal sealed partial class AuthState
         if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
         if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
         if (!user.Roles.Contains(role)) return Refused(AuthRefusal.RoleNotGranted);
-        return (With(users: Users.SetItem(name, Without(user, role))), null);
+        return (With(users: Users.SetItem(name, WithoutRole(user, role))), null);
     }
 
     private (AuthState, Refusal?) AddRole(string name) =>
@@ -97,25 +97,25 @@ internal sealed partial class AuthState
         if (!Roles.ContainsKey(name)) return Refused(AuthRefusal.RoleNotFound);
         var holders = Users.Values
             .Where(user => user.Roles.Contains(name))
-            .Select(user => KeyValuePair.Create(user.Name, Without(user, name)));
+            .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)));
         return (With(users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
     }
 
     private (AuthState, Refusal?) GrantPermission(string name, StoredPermission? stored)
     {
         if (stored is null) return Refused(AuthRefusal.NoPermission);
-        var permission = PermissionOf(stored);
-        if (!IsRange(permission.Interval)) return Refused(AuthRefusal.BadManagement);
+        var permission = ToPermission(stored);
+        if (!IsValidInterval(permission.Interval)) return Refused(AuthRefusal.BadManagement);
         if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(permission.Interval)).Add(permission)
-            .Sort((left, right) => KeyPermission.Order(left.Interval, right.Interval));
+            .Sort((left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
         return (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
     }
 
     private (AuthState, Refusal?) RevokePermission(string name, StoredPermission? stored)
     {
         if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
-        var interval = PermissionOf(stored ?? new()).Interval;
+        var interval = ToPermission(stored ?? new()).Interval;
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(interval));
         return permissions.Length == role.Permissions.Length
             ? Refused(AuthRefusal.PermissionNotGranted)

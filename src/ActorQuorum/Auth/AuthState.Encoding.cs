@@ -12,7 +12,7 @@ internal sealed partial class AuthState
     {
         Enabled = IsEnabled,
         Revision = Revision,
-        TokenKey = Shared(TokenKey),
+        TokenKey = Wrap(TokenKey),
         Users = { Users.Values.Select(Store) },
         Roles = { Roles.Values.Select(role => new StoredRole { Name = role.Name, Permissions = { role.Permissions.Select(Store) } }) },
     }.ToByteArray();
@@ -36,7 +36,7 @@ internal sealed partial class AuthState
                 stored.TokenKey.Memory,
                 Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user)))),
                 Initial.Roles.AddRange(stored.Roles.Select(role =>
-                    KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(PermissionOf)])))));
+                    KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)])))));
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
         {
@@ -46,13 +46,13 @@ internal sealed partial class AuthState
 
     public static StoredPermission Store(KeyPermission permission) => new()
     {
-        Access = (int)permission.Access, Key = Shared(permission.Interval.Start), RangeEnd = Shared(permission.Interval.RangeEnd),
+        Access = (int)permission.Access, Key = Wrap(permission.Interval.Start), RangeEnd = Wrap(permission.Interval.RangeEnd),
     };
 
     private static StoredUser Store(AuthUser user) => new()
     {
         Name = user.Name,
-        PasswordHash = Shared(user.PasswordHash),
+        PasswordHash = Wrap(user.PasswordHash),
         NoPassword = user.HasNoPassword,
         Roles = { user.Roles },
         CredentialRevision = user.CredentialRevision,
@@ -61,8 +61,8 @@ internal sealed partial class AuthState
     private static AuthUser Restore(StoredUser user) =>
         new(user.Name, user.PasswordHash.Memory, user.NoPassword, [.. user.Roles], user.CredentialRevision);
 
-    private static KeyPermission PermissionOf(StoredPermission stored) =>
+    private static KeyPermission ToPermission(StoredPermission stored) =>
         new((KeyAccess)stored.Access, new(stored.Key.Memory, stored.RangeEnd.Memory));
 
-    private static ByteString Shared(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
+    private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 }

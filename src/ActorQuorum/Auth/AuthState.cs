@@ -69,18 +69,18 @@ internal sealed partial class AuthState
     }
 
     public bool Permits(AuthUser user, KeyAccess access, KeyValues.KeyInterval interval) =>
-        user.IsRoot || RightsOf(user, access).Include(interval);
+        user.IsRoot || GetRights(user, access).Include(interval);
 
     public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) =>
-        user.IsRoot || RightsOf(user, access).Include(keys);
+        user.IsRoot || GetRights(user, access).Include(keys);
 
-    private KeyRights RightsOf(AuthUser user, KeyAccess access)
+    private KeyRights GetRights(AuthUser user, KeyAccess access)
     {
-        var rights = _rights.GetOrAdd(user.Name, static (_, found) => found.State.RightsOf(found.User), (State: this, User: user));
+        var rights = _rights.GetOrAdd(user.Name, static (_, found) => found.State.GetRights(found.User), (State: this, User: user));
         return access == KeyAccess.Read ? rights.Read : rights.Write;
     }
 
-    private UserRights RightsOf(AuthUser user)
+    private UserRights GetRights(AuthUser user)
     {
         var permissions = user.Roles.Where(Roles.ContainsKey).SelectMany(role => Roles[role].Permissions).ToList();
         return new(RightsTo(KeyAccess.Read), RightsTo(KeyAccess.Write));

@@ -24,9 +24,9 @@ internal sealed class AuthTokens(TimeProvider time)
 
     // Only tokens with a valid signature are cached, so this limit is hard to reach. A token that does not fit into the cache expires
     // one Lifetime after it was issued, even if it is in use.
-    private const int MaxKept = 100_000;
+    private const int MaxCachedTokens = 100_000;
 
-    private readonly ConcurrentDictionary<string, Use> _uses = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, CachedToken> _cache = new(StringComparer.Ordinal);
     private long _prunedAt = time.GetTimestamp();
 
     /// <summary>Creates a token. The user's password must already have been verified.</summary>
@@ -43,21 +43,21 @@ internal sealed class AuthTokens(TimeProvider time)
     /// <summary>Returns the caller that a token identifies, or null if the token is invalid.</summary>
     public Caller? Find(AuthState auth, string token)
     {
-        if (_uses.TryGetValue(token, out var use) && use.Key.Span.SequenceEqual(auth.TokenKey.Span))
+        if (_cache.TryGetValue(token, out var cached) && cached.Key.Span.SequenceEqual(auth.TokenKey.Span))
         {
-            if (time.GetElapsedTime(use.LastTimestamp) > Lifetime || auth.FindUser(use.Caller, out _) is not null)
+            if (time.GetElapsedTime(cached.LastTimestamp) > Lifetime || auth.FindUser(cached.Caller, out _) is not null)
             {
-                _uses.TryRemove(token, out _);
+                _cache.TryRemove(token, out _);
                 return null;
             }
 
-            use.LastTimestamp = time.GetTimestamp();
-            return use.Caller;
+            cached.LastTimestamp = time.GetTimestamp();
+            return cached.Caller;
         }
 
         if (Verify(auth, token) is not { } caller) return null;
         Prune();
-        if (_uses.Count < MaxKept) _uses[token] = new(caller, auth.TokenKey) { LastTimestamp = time.GetTimestamp() };
+        if (_cache.Count < MaxCachedTokens) _cache[token] = new(caller, auth.TokenKey) { LastTimestamp = time.GetTimestamp() };
         return caller;
     }
 
@@ -108,11 +108,11 @@ internal sealed class AuthTokens(TimeProvider time)
         var prunedAt = Volatile.Read(ref _prunedAt);
         if (time.GetElapsedTime(prunedAt) < Lifetime) return;
         if (Interlocked.CompareExchange(ref _prunedAt, time.GetTimestamp(), prunedAt) != prunedAt) return;
-        foreach (var (token, use) in _uses)
-            if (time.GetElapsedTime(use.LastTimestamp) > Lifetime) _uses.TryRemove(token, out _);
+        foreach (var (token, cached) in _cache)
+            if (time.GetElapsedTime(cached.LastTimestamp) > Lifetime) _cache.TryRemove(token, out _);
     }
 
-    private sealed class Use(Caller caller, ReadOnlyMemory<byte> key)
+    private sealed class CachedToken(Caller caller, ReadOnlyMemory<byte> key)
     {
         private long _lastTimestamp;
 

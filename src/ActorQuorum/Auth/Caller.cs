@@ -21,5 +21,5 @@ internal readonly record struct Caller(CallerKind Kind, string? User, long Crede
 {
     public static Caller Process => new(CallerKind.Process, null, 0);
 
-    public static Caller Of(AuthUser user) => new(CallerKind.User, user.Name, user.CredentialRevision);
+    public static Caller ForUser(AuthUser user) => new(CallerKind.User, user.Name, user.CredentialRevision);
 }

@@ -10,7 +10,7 @@ internal sealed class KeyRights
 
     public KeyRights(IEnumerable<KeyInterval> intervals)
     {
-        foreach (var next in intervals.Select(Interval.Of).OrderBy(interval => interval.Start, ByteOrder.Instance))
+        foreach (var next in intervals.Select(Interval.From).OrderBy(interval => interval.Start, ByteOrder.Instance))
         {
             if (_intervals.Count == 0 || !_intervals[^1].Touches(next.Start.Span)) _intervals.Add(next);
             else if (next.EndsAfter(_intervals[^1])) _intervals[^1] = _intervals[^1] with { End = next.End };
@@ -20,8 +20,8 @@ internal sealed class KeyRights
     /// <summary>Whether all keys of <paramref name="interval"/> are included. An empty interval is included if its first key is.</summary>
     public bool Include(KeyInterval interval)
     {
-        var wanted = Interval.Of(interval);
-        return Find(wanted.Start.Span) is { } found && !wanted.EndsAfter(found);
+        var requested = Interval.From(interval);
+        return Find(requested.Start.Span) is { } found && !requested.EndsAfter(found);
     }
 
     /// <summary>
@@ -61,7 +61,7 @@ internal sealed class KeyRights
     /// </summary>
     private readonly record struct Interval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte>? End)
     {
-        public static Interval Of(KeyInterval interval)
+        public static Interval From(KeyInterval interval)
         {
             if (interval.IsOpen) return new(interval.Start, null);
             if (!interval.IsSingle) return new(interval.Start, interval.RangeEnd);

@@ -25,11 +25,11 @@ internal static class PasswordHash
     private const int HashBytes = 32;
 
     // Used for users without a hash, so that the response time does not reveal whether a user has a password.
-    private static readonly byte[] s_unmatched = Header(Iterations);
+    private static readonly byte[] s_dummyHash = CreateHeader(Iterations);
 
     public static byte[] Create(string password, int iterations = Iterations)
     {
-        var hash = Header(iterations);
+        var hash = CreateHeader(iterations);
         RandomNumberGenerator.Fill(hash.AsSpan(SaltOffset, SaltBytes));
         Derive(password, hash, hash.AsSpan(HashOffset));
         return hash;
@@ -38,14 +38,14 @@ internal static class PasswordHash
     /// <summary>Verifies a password. An empty hash never matches, but takes just as long to check.</summary>
     public static bool Matches(string password, ReadOnlySpan<byte> hash)
     {
-        var isHash = hash.Length == HashOffset + HashBytes && hash[0] == Format;
-        var known = isHash ? hash : s_unmatched;
+        var isWellFormed = hash.Length == HashOffset + HashBytes && hash[0] == Format;
+        var expected = isWellFormed ? hash : s_dummyHash;
         Span<byte> derived = stackalloc byte[HashBytes];
-        Derive(password, known, derived);
-        return CryptographicOperations.FixedTimeEquals(derived, known[HashOffset..]) & isHash;
+        Derive(password, expected, derived);
+        return CryptographicOperations.FixedTimeEquals(derived, expected[HashOffset..]) & isWellFormed;
     }
 
-    private static byte[] Header(int iterations)
+    private static byte[] CreateHeader(int iterations)
     {
         var header = new byte[HashOffset + HashBytes];
         header[0] = Format;

@@ -29,10 +29,10 @@ internal sealed record NodeInspection
 /// <param name="NextIndex">The next index to send.</param>
 /// <param name="IsProbing">Whether the leader is still searching for the last common entry, one message at a time.</param>
 /// <param name="CanVote">Whether the follower can vote and counts toward a quorum.</param>
-/// <param name="UnderWay">The number of unacknowledged messages.</param>
+/// <param name="InFlight">The number of unacknowledged messages.</param>
 /// <param name="SinceHeard">The time since the last message from the follower in this term.</param>
 internal sealed record FollowerProgress(
-    MemberId Id, long MatchIndex, long NextIndex, bool IsProbing, bool CanVote, int UnderWay, TimeSpan SinceHeard);
+    MemberId Id, long MatchIndex, long NextIndex, bool IsProbing, bool CanVote, int InFlight, TimeSpan SinceHeard);
 
 /// <summary>The outgoing connection to another member.</summary>
 internal sealed record PeerConnection(MemberId Id, bool IsConnected, int QueuedMessages, long QueuedBytes);

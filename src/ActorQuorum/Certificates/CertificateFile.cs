@@ -8,7 +8,7 @@ namespace ActorQuorum.Certificates;
 /// <summary>Reads the TLS certificates of members and clients from files.</summary>
 internal static class CertificateFile
 {
-    private const int LimitBytes = 1 << 20;
+    private const int MaxFileBytes = 1 << 20;
 
     /// <summary>The extended key usage for server authentication. A certificate that lists no usages also permits it.</summary>
     public static Oid ServerPurpose { get; } = new("1.3.6.1.5.5.7.3.1");
@@ -23,11 +23,11 @@ internal static class CertificateFile
     /// <param name="keyPath">The PEM file of the private key; null or empty if the key is in <paramref name="path"/>.</param>
     /// <param name="password">Decrypts the private key; null or empty if it is not encrypted.</param>
     /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
-    public static SslStreamCertificateContext ReadOwn(string path, string? keyPath, string? password)
+    public static SslStreamCertificateContext ReadWithPrivateKey(string path, string? keyPath, string? password)
     {
         var content = Read(path);
         var chain = new X509Certificate2Collection();
-        X509Certificate2 own;
+        X509Certificate2 leaf;
         if (IsPem(content))
         {
             var text = Encoding.UTF8.GetString(content);
@@ -37,20 +37,20 @@ internal static class CertificateFile
                 : X509Certificate2.CreateFromEncryptedPem(text, key, password);
 
             // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
-            own = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
+            leaf = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
             chain.ImportFromPem(text);
             chain.RemoveAt(0);
         }
         else
         {
             chain = X509CertificateLoader.LoadPkcs12Collection(content, password);
-            own = chain.FirstOrDefault(certificate => certificate.HasPrivateKey)
+            leaf = chain.FirstOrDefault(certificate => certificate.HasPrivateKey)
                 ?? throw new CryptographicException("It has no private key.");
-            chain.Remove(own);
+            chain.Remove(leaf);
         }
 
         // Do not download missing intermediate certificates.
-        return SslStreamCertificateContext.Create(own, chain, offline: true);
+        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
     }
 
     /// <summary>Reads the trusted CA certificates.</summary>
@@ -98,7 +98,7 @@ internal static class CertificateFile
     private static byte[] Read(string path)
     {
         using var file = File.OpenRead(path);
-        if (file.Length > LimitBytes) throw new IOException($"{path} has {file.Length} bytes, which is too large for a certificate.");
+        if (file.Length > MaxFileBytes) throw new IOException($"{path} has {file.Length} bytes, which is too large for a certificate.");
         var content = new byte[file.Length];
         file.ReadExactly(content);
         return content;

@@ -15,7 +15,7 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
     public static DevelopmentAuthority Create(string name, DateTimeOffset from, DateTimeOffset until)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(NameOf(name), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
             new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
         request.CertificateExtensions.Add(
@@ -46,7 +46,7 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
 
     public void Dispose() => certificate.Dispose();
 
-    private static X500DistinguishedName NameOf(string commonName)
+    private static X500DistinguishedName CreateSubject(string commonName)
     {
         var name = new X500DistinguishedNameBuilder();
         name.AddCommonName(commonName);
@@ -56,7 +56,7 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
     private X509Certificate2 Issue(string name, OidCollection purposes, X509Extension? hosts, DateTimeOffset from, DateTimeOffset until)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(NameOf(name), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
             new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));

@@ -40,14 +40,14 @@ internal sealed class ReloadedFiles<T>
             if (_time.GetElapsedTime(checkedAt) >= CheckPeriod
                 && Interlocked.CompareExchange(ref _checkedAt, _time.GetTimestamp(), checkedAt) == checkedAt)
             {
-                Check();
+                ReloadIfChanged();
             }
 
             return _value;
         }
     }
 
-    private void Check()
+    private void ReloadIfChanged()
     {
         var states = ReadStates();
         if (states.AsSpan().SequenceEqual(_states)) return;
@@ -63,11 +63,11 @@ internal sealed class ReloadedFiles<T>
         }
     }
 
-    private FileState[] ReadStates() => Array.ConvertAll(_paths, FileState.Of);
+    private FileState[] ReadStates() => Array.ConvertAll(_paths, FileState.Read);
 
-    private readonly record struct FileState(DateTime Written, long Length)
+    private readonly record struct FileState(DateTime LastWriteTime, long Length)
     {
-        public static FileState Of(string path)
+        public static FileState Read(string path)
         {
             try
             {

@@ -11,16 +11,16 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     public bool IsJoining { get; init; }
 
     /// <summary>Computes the identity from <paramref name="options"/>. Addresses are not included, because a member can move.</summary>
-    public static ClusterIdentity Of(NodeOptions options)
+    public static ClusterIdentity Create(NodeOptions options)
     {
-        if (options.Join is { } join) return Of(options, join);
+        if (options.Join is { } join) return Create(options, join);
         var names = options.Members.Select(member => member.Name).Order(StringComparer.Ordinal);
         var clusterId = Hash([options.ClusterName, .. names]);
         MemberInfo[] members =
         [
             .. options.Members
                 .Select(member =>
-                    new MemberInfo(IdOf(options.ClusterName, member.Name, member.Peer), member.Name, member.Peer, member.Client))
+                    new MemberInfo(ComputeMemberId(options.ClusterName, member.Name, member.Peer), member.Name, member.Peer, member.Client))
                 .OrderBy(member => member.Name, StringComparer.Ordinal),
         ];
         return new(clusterId, members.Single(member => member.Name == options.Name), members);
@@ -29,18 +29,18 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     /// <summary>
     /// Derives a member's id from its name. etcd clients add members without a name, in which case the peer address is used.
     /// </summary>
-    public static MemberId IdOf(string clusterName, string name, string peer) =>
+    public static MemberId ComputeMemberId(string clusterName, string name, string peer) =>
         new(name.Length > 0 ? Hash([clusterName, "member", name]) : Hash([clusterName, "peer", peer]));
 
-    public static bool IsOf(string clusterName, MemberInfo member) =>
-        (member.Name.Length > 0 && member.Id == IdOf(clusterName, member.Name, ""))
-        || member.Id == IdOf(clusterName, "", member.PeerAddress);
+    public static bool BelongsToCluster(string clusterName, MemberInfo member) =>
+        (member.Name.Length > 0 && member.Id == ComputeMemberId(clusterName, member.Name, ""))
+        || member.Id == ComputeMemberId(clusterName, "", member.PeerAddress);
 
     /// <summary>Returns the identity of a node that joins a cluster. Its name and addresses come from its configuration.</summary>
-    private static ClusterIdentity Of(NodeOptions options, ClusterJoin join)
+    private static ClusterIdentity Create(NodeOptions options, ClusterJoin join)
     {
-        var own = options.Members.Single(member => member.Name == options.Name);
-        var self = new MemberInfo(join.Self, own.Name, own.Peer, own.Client);
+        var configured = options.Members.Single(member => member.Name == options.Name);
+        var self = new MemberInfo(join.Self, configured.Name, configured.Peer, configured.Client);
         MemberInfo[] members =
         [
             .. join.Members.Where(member => member.Id != self.Id).Append(self).OrderBy(member => member.Name, StringComparer.Ordinal),

@@ -21,17 +21,17 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(members);
         var self = options.Members.Single(member => member.Name == options.Name);
-        if (!members.Any(member => ClusterIdentity.IsOf(options.ClusterName, member)))
+        if (!members.Any(member => ClusterIdentity.BelongsToCluster(options.ClusterName, member)))
         {
             throw new InvalidOperationException(
-                $"cluster {clusterId:x} with the members {NamesOf(members)} does not have the configured name \"{options.ClusterName}\". "
+                $"cluster {clusterId:x} with the members {FormatNames(members)} does not have the configured name \"{options.ClusterName}\". "
                 + "Compare --join and cluster.id.");
         }
 
         var found = members.FirstOrDefault(member => member.Name == self.Name)
             ?? members.FirstOrDefault(member => member.Name.Length == 0 && member.PeerAddress == self.Peer)
             ?? throw new InvalidOperationException(
-                $"{self.Name} ({self.Peer}) is not a member of this cluster yet (members {NamesOf(members)}). "
+                $"{self.Name} ({self.Peer}) is not a member of this cluster yet (members {FormatNames(members)}). "
                 + $"Add it first: aq member add {self.Name}={self.Peer},{self.Client}");
         if (found.PeerAddress != self.Peer)
         {
@@ -44,6 +44,6 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         return new(clusterId, found.Id, [.. members.Select(member => member.Id == found.Id ? updated : member)]);
     }
 
-    private static string NamesOf(IReadOnlyList<MemberInfo> members) =>
+    private static string FormatNames(IReadOnlyList<MemberInfo> members) =>
         string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : member.PeerAddress));
 }

@@ -7,17 +7,17 @@ namespace ActorQuorum.Configuration;
 /// </summary>
 internal static class DataDirectory
 {
-    /// <param name="written">The configured directory, resolved with this node's name.</param>
-    /// <param name="writtenForAnother">The same setting resolved with another name, to detect whether it depends on the name.</param>
+    /// <param name="configured">The configured directory, resolved with this node's name.</param>
+    /// <param name="configuredForOtherName">The same setting resolved with another name, to detect whether it depends on the name.</param>
     /// <param name="name">The name from the command line.</param>
-    /// <param name="fileName">The node name in the file, if there is one.</param>
-    public static string For(string written, string writtenForAnother, string name, string? fileName)
+    /// <param name="nameInFile">The node name in the file, if there is one.</param>
+    public static string Resolve(string configured, string configuredForOtherName, string name, string? nameInFile)
     {
-        if (name == fileName || written != writtenForAnother) return written;
-        var segments = written.Split('/', '\\');
-        if (segments.Contains(name)) return written;
-        return fileName is not null && segments[^1] == fileName
-            ? written[..^fileName.Length] + name
-            : written.TrimEnd('/', '\\') + "/" + name;
+        if (name == nameInFile || configured != configuredForOtherName) return configured;
+        var segments = configured.Split('/', '\\');
+        if (segments.Contains(name)) return configured;
+        return nameInFile is not null && segments[^1] == nameInFile
+            ? configured[..^nameInFile.Length] + name
+            : configured.TrimEnd('/', '\\') + "/" + name;
     }
 }

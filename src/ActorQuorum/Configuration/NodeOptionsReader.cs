@@ -8,7 +8,7 @@ namespace ActorQuorum.Configuration;
 /// <summary>Reads a node's settings from a HOCON file, with defaults from the built-in <c>reference.conf</c>.</summary>
 public static class NodeOptionsReader
 {
-    private const string Form = ReferenceConfiguration.RootKey + " { … }";
+    private const string RootSyntax = ReferenceConfiguration.RootKey + " { … }";
 
     /// <summary>Reads and validates a configuration file.</summary>
     /// <param name="path">
@@ -23,7 +23,7 @@ public static class NodeOptionsReader
         var file = HoconFiles.Read(path, out var missing);
         try
         {
-            return Read(file, StartOf(file, path), nodeName) with
+            return Read(file, GetRootOrigin(file, path), nodeName) with
             {
                 Akka = AkkaSection.Read(path, nodeName),
                 Warnings = missing.Count > 0 ? missing : [],
@@ -43,7 +43,7 @@ public static class NodeOptionsReader
     public static NodeOptions Read(IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var layer = ConfigurationLayer.Of(configuration);
+        var layer = ConfigurationLayer.Create(configuration);
         return Read(layer, layer.Origin, nodeName: null);
     }
 
@@ -56,7 +56,7 @@ public static class NodeOptionsReader
         var cluster = root.Section("cluster");
         var election = SettingsReader.ReadElection(root.Section("election"));
         var isRaft = election.Protocol == ElectionProtocol.Raft;
-        var members = isRaft || MembersReader.HasSome(cluster) ? MembersReader.Read(cluster) : [];
+        var members = isRaft || MembersReader.HasMembers(cluster) ? MembersReader.Read(cluster) : [];
         var name = ReadName(root.Section("node"), isRaft ? members : null, nodeName);
         var storage = SettingsReader.StorageSection(root, start);
         return new NodeOptions
@@ -86,36 +86,36 @@ public static class NodeOptionsReader
     internal static IReadOnlyList<MemberOptions> LoadMembers(string path)
     {
         var file = HoconFiles.Read(path);
-        var start = StartOf(file, path);
+        var start = GetRootOrigin(file, path);
         var values = Merge(file, null, start);
         UnknownKeyCheck.Check(values);
         return MembersReader.Read(new SettingsSection("", values, ReferenceConfiguration.Values, start).Section("cluster"));
     }
 
     /// <summary>Returns the position of the file's <c>actorquorum</c> object, for errors about missing keys.</summary>
-    private static Origin StartOf(ObjectNode file, string path)
+    private static Origin GetRootOrigin(ObjectNode file, string path)
     {
         if (file.Fields.TryGetValue(ReferenceConfiguration.RootKey, out var assignments)) return assignments[^1].KeyOrigin;
         var nearest = file.Fields.FirstOrDefault(f => Spelling.Nearest(f.Key, [ReferenceConfiguration.RootKey]) is not null);
         throw nearest.Key is null
-            ? new Origin(path, 1).Error($"the object '{ReferenceConfiguration.RootKey}' is missing: write the node's settings as {Form}.")
+            ? new Origin(path, 1).Error($"the object '{ReferenceConfiguration.RootKey}' is missing: write the node's settings as {RootSyntax}.")
             : nearest.Value[0].KeyOrigin.Error($"unknown key '{nearest.Key}'; did you mean '{ReferenceConfiguration.RootKey}'?");
     }
 
     /// <summary>
     /// Reads another library's top-level section, with the same substitutions as the node's settings. Returns null if it is missing.
     /// </summary>
-    internal static HoconField? ReadForeign(string path, string key, string? nodeName = null)
+    internal static HoconField? ReadTopLevelSection(string path, string key, string? nodeName = null)
     {
         var file = HoconFiles.Read(path);
-        return Resolve(file, nodeName, StartOf(file, path)).Fields.GetValueOrDefault(key);
+        return Resolve(file, nodeName, GetRootOrigin(file, path)).Fields.GetValueOrDefault(key);
     }
 
     private static HoconObject Merge(ObjectNode file, string? nodeName, Origin start)
     {
         var field = Resolve(file, nodeName, start).Fields[ReferenceConfiguration.RootKey];
         return field.Value as HoconObject
-            ?? throw start.Error($"{ReferenceConfiguration.RootKey} must be an object, {Form}, but is {field.Value.Describe()}.");
+            ?? throw start.Error($"{ReferenceConfiguration.RootKey} must be an object, {RootSyntax}, but is {field.Value.Describe()}.");
     }
 
     private static HoconObject Resolve(ObjectNode file, string? nodeName, Origin start)
@@ -140,7 +140,7 @@ public static class NodeOptionsReader
         var name = node.OptionalText("name")
             ?? throw node.Error(
                 "name", "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}."));
-        if (MembersReader.ValidateName(name) is { } why) throw node.Error("name", why);
+        if (MembersReader.ValidateName(name) is { } reason) throw node.Error("name", reason);
         if (members is null || members.Any(m => m.Name == name)) return name;
         var source = nodeName is null ? "" : " (from the command line)";
         throw node.Error(
@@ -150,12 +150,12 @@ public static class NodeOptionsReader
 
     private static string ReadDataDirectory(ObjectNode file, string? nodeName, Origin start)
     {
-        var written = Node(nodeName).Text("data-dir");
-        if (nodeName is null) return written;
+        var configured = Node(nodeName).Text("data-dir");
+        if (nodeName is null) return configured;
 
         // No member can have this name, because it is too long.
-        var nobody = new string('-', MembersReader.MaxNameLength + 1);
-        return DataDirectory.For(written, Node(nobody).Text("data-dir"), nodeName, Node(null).OptionalText("name"));
+        var impossibleName = new string('-', MembersReader.MaxNameLength + 1);
+        return DataDirectory.Resolve(configured, Node(impossibleName).Text("data-dir"), nodeName, Node(null).OptionalText("name"));
 
         SettingsSection Node(string? name) =>
             new SettingsSection("", Merge(file, name, start), ReferenceConfiguration.Values, start).Section("node");
@@ -164,6 +164,6 @@ public static class NodeOptionsReader
     private static string ReadClusterName(SettingsSection cluster)
     {
         var name = cluster.Text("id");
-        return MembersReader.ValidateName(name) is { } why ? throw cluster.Error("id", why) : name;
+        return MembersReader.ValidateName(name) is { } reason ? throw cluster.Error("id", reason) : name;
     }
 }

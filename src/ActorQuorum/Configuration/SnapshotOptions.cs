@@ -33,7 +33,7 @@ public sealed record SnapshotOptions
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
     /// <summary>Caps the size limits relative to the store's quota, so that the in-memory log fits in a small process.</summary>
-    internal SnapshotOptions Within(long quotaBytes) => this with
+    internal SnapshotOptions LimitToQuota(long quotaBytes) => this with
     {
         SizeBytes = Math.Min(SizeBytes, quotaBytes / 2),
         TrailingSizeBytes = Math.Min(TrailingSizeBytes, quotaBytes / 4),

@@ -15,11 +15,11 @@ internal sealed class DataDirectory : IDisposable
 
     private readonly IDisposable _lock;
 
-    private DataDirectory(string path, IdentityFile identity, IDisposable taken)
+    private DataDirectory(string path, IdentityFile identity, IDisposable directoryLock)
     {
         Root = path;
         Identity = identity;
-        _lock = taken;
+        _lock = directoryLock;
     }
 
     public string Root { get; }
@@ -30,14 +30,14 @@ internal sealed class DataDirectory : IDisposable
     public ulong Incarnation => Identity.Incarnation;
 
     /// <summary>The directory of the write-ahead log, which has at least one segment.</summary>
-    public string LogDirectory => LogDirectoryOf(Root, Identity.Era);
+    public string LogDirectory => GetLogDirectory(Root, Identity.Era);
 
     /// <summary>The directory of the snapshots. It may not exist yet.</summary>
-    public string SnapshotDirectory => SnapshotDirectoryOf(Root, Identity.Era);
+    public string SnapshotDirectory => GetSnapshotDirectory(Root, Identity.Era);
 
-    public static string LogDirectoryOf(string root, int era) => EraDirectories.LogOf(root, era);
+    public static string GetLogDirectory(string root, int era) => EraDirectories.GetLogPath(root, era);
 
-    public static string SnapshotDirectoryOf(string root, int era) => EraDirectories.SnapshotsOf(root, era);
+    public static string GetSnapshotDirectory(string root, int era) => EraDirectories.GetSnapshotPath(root, era);
 
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
@@ -48,16 +48,16 @@ internal sealed class DataDirectory : IDisposable
         if (memberName.AsSpan().ContainsAnyInRange('\0', '\x1f'))
             throw new ArgumentException("A member's name must not contain control characters.", nameof(memberName));
         files.CreateDirectory(path);
-        IDisposable taken = Take(files, path);
+        IDisposable directoryLock = AcquireLock(files, path);
         try
         {
-            var directory = new DataDirectory(path, FindIdentity(files, path, clusterId, member, memberName, newIncarnation), taken);
+            var directory = new DataDirectory(path, ReadOrCreateIdentity(files, path, clusterId, member, memberName, newIncarnation), directoryLock);
             directory.DeleteOtherEras(files);
             return directory;
         }
         catch
         {
-            taken.Dispose();
+            directoryLock.Dispose();
             throw;
         }
     }
@@ -79,19 +79,19 @@ internal sealed class DataDirectory : IDisposable
 
         if (!names.Contains(IdentityFile.Name))
             throw new DataDirectoryException($"{path} is not a data directory: it has no file {IdentityFile.Name}.");
-        IDisposable taken = Take(files, path);
+        IDisposable directoryLock = AcquireLock(files, path);
         try
         {
-            var directory = new DataDirectory(path, IdentityFile.Read(files, path), taken);
+            var directory = new DataDirectory(path, IdentityFile.Read(files, path), directoryLock);
             if (!HasLog(files, directory.LogDirectory) && EraDirectories.FindData(files, path).Count > 0)
-                throw LogIsMissing(files, path, directory.LogDirectory);
+                throw MissingLogError(files, path, directory.LogDirectory);
             files.FlushDirectory(path);
             directory.DeleteOtherEras(files);
             return directory;
         }
         catch
         {
-            taken.Dispose();
+            directoryLock.Dispose();
             throw;
         }
     }
@@ -106,21 +106,21 @@ internal sealed class DataDirectory : IDisposable
         DeleteOtherEras(files, path, identity.Era);
     }
 
-    internal static bool IsOfLock(string name) => name is LockName or HolderName;
+    internal static bool IsLockFile(string name) => name is LockName or HolderName;
 
-    public static IDisposable Take(IFileSystem files, string path)
+    public static IDisposable AcquireLock(IFileSystem files, string path)
     {
-        IDisposable taken = files.TryLock(Path.Combine(path, LockName)) ?? throw new DataDirectoryException(
-            $"The data directory {path} is in use by another process{HolderOf(files, path)}. "
+        IDisposable directoryLock = files.TryLock(Path.Combine(path, LockName)) ?? throw new DataDirectoryException(
+            $"The data directory {path} is in use by another process{DescribeHolder(files, path)}. "
             + "Stop that process first, or give this node its own directory.") { IsInUse = true };
         try
         {
             WriteHolder(files, path);
-            return taken;
+            return directoryLock;
         }
         catch
         {
-            taken.Dispose();
+            directoryLock.Dispose();
             throw;
         }
     }
@@ -138,12 +138,12 @@ internal sealed class DataDirectory : IDisposable
         {
             if (other < 0)
                 continue;
-            Empty(files, LogDirectoryOf(path, other));
-            Empty(files, SnapshotDirectoryOf(path, other));
+            DeleteFiles(files, GetLogDirectory(path, other));
+            DeleteFiles(files, GetSnapshotDirectory(path, other));
         }
     }
 
-    internal static void Empty(IFileSystem files, string directory)
+    internal static void DeleteFiles(IFileSystem files, string directory)
     {
         try
         {
@@ -155,35 +155,35 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    private static IdentityFile FindIdentity(
+    private static IdentityFile ReadOrCreateIdentity(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
     {
         if (!files.List(path).Contains(IdentityFile.Name))
         {
             EraDirectories.ThrowIfDataExists(files, path);
-            string first = LogDirectoryOf(path, 0);
+            string first = GetLogDirectory(path, 0);
             files.CreateDirectory(first);
 
             // If an earlier start crashed before writing the identity file, it may have left an empty first segment.
-            files.Delete(Path.Combine(first, SegmentHeader.NameOf(1)));
+            files.Delete(Path.Combine(first, SegmentHeader.GetFileName(1)));
             files.FlushDirectory(first);
-            return Found(files, path, clusterId, member, memberName, newIncarnation);
+            return Initialize(files, path, clusterId, member, memberName, newIncarnation);
         }
 
         IdentityFile identity = IdentityFile.Read(files, path);
-        if (identity.ConfiguredAs != clusterId || identity.Member != member || identity.MemberName != memberName)
+        if (identity.ConfiguredClusterId != clusterId || identity.Member != member || identity.MemberName != memberName)
         {
             throw new DataDirectoryException(
                 $"The data directory {path} belongs to member {identity.MemberName} ({identity.Member}) "
-                + $"of cluster {identity.ConfiguredAs:x16}, but this node is member {memberName} ({member}) of cluster {clusterId:x16}. "
+                + $"of cluster {identity.ConfiguredClusterId:x16}, but this node is member {memberName} ({member}) of cluster {clusterId:x16}. "
                 + "Set the right node.data-dir, or restore the cluster id and members from the first start.");
         }
 
-        string log = LogDirectoryOf(path, identity.Era);
+        string log = GetLogDirectory(path, identity.Era);
 
         // The first segment is made durable before the identity file, so a missing log must have been deleted.
         if (!HasLog(files, log))
-            throw LogIsMissing(files, path, log);
+            throw MissingLogError(files, path, log);
 
         // The previous process may have crashed between renaming the identity file and flushing the directory. Other members must
         // never see an incarnation that is not durable.
@@ -195,10 +195,10 @@ internal sealed class DataDirectory : IDisposable
     /// Creates the first segment, then the identity file. After a crash in between, the next start deletes the empty log. With the
     /// opposite order, a deleted log could not be distinguished from a log that was never created.
     /// </summary>
-    private static IdentityFile Found(
+    private static IdentityFile Initialize(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
     {
-        ulong incarnation = Draw(newIncarnation);
+        ulong incarnation = NextNonZero(newIncarnation);
         SegmentFile.Create(
             files, Path.Combine(path, LogName), new SegmentHeader(clusterId, member, incarnation, 1, 0), out _).Dispose();
         var identity = new IdentityFile(clusterId, member, memberName, incarnation);
@@ -209,19 +209,19 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>
     /// Returns a nonzero random number, because zero means "none" in the log. One retry is enough: the odds of zero are 1 in 2^64.
     /// </summary>
-    internal static ulong Draw(Func<ulong> source)
+    internal static ulong NextNonZero(Func<ulong> source)
     {
-        ulong drawn = source();
-        if (drawn == 0)
-            drawn = source();
-        return drawn != 0 ? drawn : throw new InvalidOperationException("The random source returned zero twice, so it is not random.");
+        ulong value = source();
+        if (value == 0)
+            value = source();
+        return value != 0 ? value : throw new InvalidOperationException("The random source returned zero twice, so it is not random.");
     }
 
     private static bool HasLog(IFileSystem files, string log)
     {
         try
         {
-            return files.List(log).Any(name => SegmentHeader.NumberOf(name) is not null);
+            return files.List(log).Any(name => SegmentHeader.ParseFileName(name) is not null);
         }
         catch (DirectoryNotFoundException)
         {
@@ -230,7 +230,7 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <remarks>If another era has data, the identity file may be a stale copy, so that data must not be deleted as a leftover.</remarks>
-    private static DataDirectoryException LogIsMissing(IFileSystem files, string path, string log)
+    private static DataDirectoryException MissingLogError(IFileSystem files, string path, string log)
     {
         IReadOnlyList<string> others = EraDirectories.FindData(files, path);
         string hint = others.Count == 0
@@ -251,7 +251,7 @@ internal sealed class DataDirectory : IDisposable
         file.Append(Encoding.ASCII.GetBytes(number.PadRight(HolderBytes - 1) + '\n'));
     }
 
-    private static string HolderOf(IFileSystem files, string path)
+    private static string DescribeHolder(IFileSystem files, string path)
     {
         try
         {

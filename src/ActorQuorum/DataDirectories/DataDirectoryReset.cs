@@ -28,23 +28,23 @@ internal static class DataDirectoryReset
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
             if (durable.Snapshot.Index > 0)
-                WriteSnapshot(files, root, identity, machine, new SnapshotHead(identity.ClusterId, 0, durable.Snapshot, now));
-            LogBase? begin = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
-            log.Write([new Persist(0, durable.State, 0, [.. durable.Entries], durable.LastIndex, 0, 0, []) { Base = begin }]);
+                WriteSnapshot(files, root, identity, machine, new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now));
+            LogBase? logBase = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
+            log.Write([new PersistRequest(0, durable.State, 0, [.. durable.Entries], durable.LastIndex, 0, 0, []) { Base = logBase }]);
         });
     }
 
     private static void Begin(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
     {
         foreach (string directory in (string[])
-            [DataDirectory.LogDirectoryOf(root, identity.Era), DataDirectory.SnapshotDirectoryOf(root, identity.Era)])
+            [DataDirectory.GetLogDirectory(root, identity.Era), DataDirectory.GetSnapshotDirectory(root, identity.Era)])
         {
             files.CreateDirectory(directory);
-            DataDirectory.Empty(files, directory);
+            DataDirectory.DeleteFiles(files, directory);
             files.FlushDirectory(directory);
         }
 
-        using (WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.LogDirectoryOf(root, identity.Era), new()
+        using (WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.GetLogDirectory(root, identity.Era), new()
         {
             ClusterId = identity.ClusterId,
             Member = identity.Member,
@@ -59,20 +59,20 @@ internal static class DataDirectoryReset
         DataDirectory.BeginEra(files, root, identity);
     }
 
-    private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, IStateMachine machine, SnapshotHead head)
+    private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, IStateMachine machine, SnapshotHeader head)
     {
-        var snapshots = new SnapshotFiles(files, DataDirectory.SnapshotDirectoryOf(root, identity.Era), identity.ClusterId);
+        var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         long sizeBytes;
         using (SnapshotWriter writer = snapshots.Begin(head))
         using (IStateCapture capture = machine.Capture())
         {
-            while (capture.WriteSome(writer, 4 << 20))
+            while (capture.WriteNext(writer, 4 << 20))
                 writer.Flush();
             writer.Complete();
             writer.Flush();
             sizeBytes = writer.FileBytes;
         }
 
-        snapshots.Place(head, snapshots.AsideOf(head.Metadata.Index), sizeBytes);
+        snapshots.Commit(head, snapshots.GetTempPath(head.Metadata.Index), sizeBytes);
     }
 }

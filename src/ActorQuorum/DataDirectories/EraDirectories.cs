@@ -10,9 +10,9 @@ internal static class EraDirectories
     private const string LogName = "log";
     private const string SnapshotsName = "snapshots";
 
-    public static string LogOf(string root, int era) => Path.Combine(root, NameOf(LogName, era));
+    public static string GetLogPath(string root, int era) => Path.Combine(root, GetName(LogName, era));
 
-    public static string SnapshotsOf(string root, int era) => Path.Combine(root, NameOf(SnapshotsName, era));
+    public static string GetSnapshotPath(string root, int era) => Path.Combine(root, GetName(SnapshotsName, era));
 
     /// <summary>
     /// Returns the names of all log and snapshot directories that contain data. An empty first segment in the first era does not count,
@@ -25,7 +25,7 @@ internal static class EraDirectories
             return
             [
                 .. files.ListDirectories(root).Where(name =>
-                    (IsOf(LogName, name) && HasLog(files, root, name)) || (IsOf(SnapshotsName, name) && HasSnapshot(files, root, name))),
+                    (IsEraDirectory(LogName, name) && HasLog(files, root, name)) || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))),
             ];
         }
         catch (DirectoryNotFoundException)
@@ -52,7 +52,7 @@ internal static class EraDirectories
         var directory = Path.Combine(root, name);
         foreach (var segment in files.List(directory))
         {
-            if (SegmentHeader.NumberOf(segment) is not { } number) continue;
+            if (SegmentHeader.ParseFileName(segment) is not { } number) continue;
             if (name != LogName || number != 1) return true;
             using var file = files.Open(Path.Combine(directory, segment), create: false);
             if (file.Length > SegmentHeader.SizeBytes) return true;
@@ -64,9 +64,9 @@ internal static class EraDirectories
     private static bool HasSnapshot(IFileSystem files, string root, string name) =>
         files.List(Path.Combine(root, name)).Any(file => file.EndsWith(".snap", StringComparison.Ordinal));
 
-    private static string NameOf(string name, int era) => era == 0 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{era}");
+    private static string GetName(string name, int era) => era == 0 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{era}");
 
-    private static bool IsOf(string kind, string name) =>
+    private static bool IsEraDirectory(string kind, string name) =>
         name == kind
         || (name.StartsWith(kind + "-", StringComparison.Ordinal)
             && int.TryParse(name.AsSpan(kind.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _));

@@ -20,14 +20,14 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     /// <summary>
     /// The cluster id derived from the configuration. It differs from <see cref="ClusterId"/> once the node has gone solo.
     /// </summary>
-    public ulong ConfiguredAs { get; init; } = ClusterId;
+    public ulong ConfiguredClusterId { get; init; } = ClusterId;
 
     /// <summary>
     /// Whether <c>reset</c> started this era. A reset node never founds a cluster, but can join a different cluster while it has no data.
     /// </summary>
     public bool IsReset { get; init; }
 
-    private const int LargestBytes = 4096;
+    private const int MaxFileBytes = 4096;
     private const string Title = "actorquorum-identity ";
     private const string Format = "1";
     private const string EraFormat = "2";
@@ -38,7 +38,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     {
         string path = Path.Combine(directory, Name);
         using IFile file = files.Open(path, create: false);
-        if (file.Length > LargestBytes)
+        if (file.Length > MaxFileBytes)
             throw Damaged(path);
         byte[] bytes = new byte[file.Length];
         if (file.Read(0, bytes) != bytes.Length)
@@ -48,7 +48,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
 
     /// <summary>Durably writes the identity file, and replaces the old one atomically.</summary>
     public void Write(IFileSystem files, string directory) =>
-        SegmentFile.Place(files, directory, Name, Encoding.UTF8.GetBytes(ToText())).Dispose();
+        SegmentFile.WriteAtomically(files, directory, Name, Encoding.UTF8.GetBytes(ToText())).Dispose();
 
     /// <summary>Returns the file's text: one field per line, then a checksum.</summary>
     public string ToText()
@@ -58,7 +58,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             $"{Title}{(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\n"
             + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
         if (Era != 0)
-            text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredAs:x16}\n");
+            text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n");
         if (IsReset)
             text += ResetLine + "\n";
         return text + ChecksumLine(text);
@@ -75,24 +75,24 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             throw new NewerFormatException(
                 path, 0, $"the identity has format {format}, but this release only reads the formats {Format} to {ResetFormat}");
         if (lines.Length >= 7 && lines[3].StartsWith("name ", StringComparison.Ordinal)
-            && Number(lines[1], "cluster ") is { } cluster && Number(lines[2], "member ") is { } member
-            && Number(lines[4], "incarnation ") is { } incarnation && incarnation != 0)
+            && ParseHex(lines[1], "cluster ") is { } cluster && ParseHex(lines[2], "member ") is { } member
+            && ParseHex(lines[4], "incarnation ") is { } incarnation && incarnation != 0)
         {
             var identity = new IdentityFile(cluster, new MemberId(member), lines[3]["name ".Length..], incarnation);
             if (format == Format && lines.Length == 7)
                 return identity;
             bool isReset = format == ResetFormat && lines.Length == 10 && lines[7] == ResetLine;
             if (((format == EraFormat && lines.Length == 9) || isReset)
-                && Number(lines[5], "era ") is > 0 and <= int.MaxValue and var era && Number(lines[6], "configured ") is { } configured)
+                && ParseHex(lines[5], "era ") is > 0 and <= int.MaxValue and var era && ParseHex(lines[6], "configured ") is { } configured)
             {
-                return identity with { Era = (int)era, ConfiguredAs = configured, IsReset = isReset };
+                return identity with { Era = (int)era, ConfiguredClusterId = configured, IsReset = isReset };
             }
         }
 
         throw Damaged(path);
     }
 
-    private static ulong? Number(string line, string label) =>
+    private static ulong? ParseHex(string line, string label) =>
         line.StartsWith(label, StringComparison.Ordinal)
         && ulong.TryParse(line.AsSpan(label.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
             ? number

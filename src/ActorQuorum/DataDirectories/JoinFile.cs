@@ -14,9 +14,9 @@ internal static class JoinFile
 {
     public const string Name = "joined";
 
-    private const int LargestBytes = 64 << 10;
+    private const int MaxFileBytes = 64 << 10;
     private const string Title = "actorquorum-join 1";
-    private const string Nothing = "-";
+    private const string Placeholder = "-";
 
     /// <summary>Reads the file. Returns null if the node did not join a cluster.</summary>
     /// <exception cref="StorageDamagedException">The file is damaged.</exception>
@@ -35,7 +35,7 @@ internal static class JoinFile
         if (!names.Contains(Name)) return null;
         var path = Path.Combine(directory, Name);
         using var file = files.Open(path, create: false);
-        if (file.Length > LargestBytes) throw Damaged(path);
+        if (file.Length > MaxFileBytes) throw Damaged(path);
         var bytes = new byte[file.Length];
         return file.Read(0, bytes) == bytes.Length && Parse(Encoding.UTF8.GetString(bytes)) is { } join ? join : throw Damaged(path);
     }
@@ -44,7 +44,7 @@ internal static class JoinFile
     public static void Write(IFileSystem files, string directory, ClusterJoin join)
     {
         files.CreateDirectory(directory);
-        SegmentFile.Place(files, directory, Name, Encoding.UTF8.GetBytes(ToText(join))).Dispose();
+        SegmentFile.WriteAtomically(files, directory, Name, Encoding.UTF8.GetBytes(ToText(join))).Dispose();
     }
 
     private static string ToText(ClusterJoin join)
@@ -54,8 +54,8 @@ internal static class JoinFile
             .Append(CultureInfo.InvariantCulture, $"self {join.Self.Value:x16}\n");
         foreach (var member in join.Members)
         {
-            text.Append(CultureInfo.InvariantCulture, $"member {member.Id.Value:x16} {OrNothing(member.Name)} ")
-                .Append(CultureInfo.InvariantCulture, $"{OrNothing(member.PeerAddress)} {OrNothing(member.ClientAddress)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"member {member.Id.Value:x16} {OrPlaceholder(member.Name)} ")
+                .Append(CultureInfo.InvariantCulture, $"{OrPlaceholder(member.PeerAddress)} {OrPlaceholder(member.ClientAddress)}\n");
         }
 
         return text.Append(ChecksumLine(text.ToString())).ToString();
@@ -67,23 +67,23 @@ internal static class JoinFile
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])) return null;
         var lines = text[..checksumAt].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines.Length < 4 || lines[0] != Title) return null;
-        if (Number(lines[1], "cluster ") is not { } cluster || Number(lines[2], "self ") is not { } self) return null;
+        if (ParseHex(lines[1], "cluster ") is not { } cluster || ParseHex(lines[2], "self ") is not { } self) return null;
         var members = new List<MemberInfo>();
         foreach (var line in lines[3..])
         {
             var words = line.Split(' ');
-            if (words is not ["member", { } id, { } name, { } peer, { } client] || Number(id, "") is not { } number) return null;
+            if (words is not ["member", { } id, { } name, { } peer, { } client] || ParseHex(id, "") is not { } number) return null;
             members.Add(new(new(number), OrEmpty(name), OrEmpty(peer), OrEmpty(client)));
         }
 
         return new(cluster, new(self), members);
     }
 
-    private static string OrNothing(string text) => text.Length == 0 || text.Any(char.IsWhiteSpace) ? Nothing : text;
+    private static string OrPlaceholder(string text) => text.Length == 0 || text.Any(char.IsWhiteSpace) ? Placeholder : text;
 
-    private static string OrEmpty(string word) => word == Nothing ? "" : word;
+    private static string OrEmpty(string word) => word == Placeholder ? "" : word;
 
-    private static ulong? Number(string line, string label) =>
+    private static ulong? ParseHex(string line, string label) =>
         line.StartsWith(label, StringComparison.Ordinal)
         && ulong.TryParse(line.AsSpan(label.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
             ? number

@@ -12,20 +12,20 @@ namespace ActorQuorum.DataDirectories;
 internal static class MissingProcessors
 {
     /// <summary>Lists each missing processor with the first entry that needs it. Returns null if none is missing.</summary>
-    public static string? Name(DurableState durable, IStateMachine machine)
+    public static string? Describe(DurableState durable, IStateMachine machine)
     {
-        var found = new HashSet<string>(StringComparer.Ordinal);
-        var named = new List<string>();
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        var descriptions = new List<string>();
         foreach (var entry in durable.Entries)
         {
             if (entry.Index <= durable.Snapshot.Index || entry.Kind != EntryKind.Command) continue;
             _ = machine.Validate(entry.Payload, out var processor);
-            if (processor is null || ProcessorSet.IsAmong(machine.Processors, processor) || !found.Add(processor)) continue;
+            if (processor is null || ProcessorSet.Contains(machine.Processors, processor) || !seen.Add(processor)) continue;
 
             // Bound the length of the message. A build cannot register more processors than this anyway.
-            if (named.Count < ProcessorSet.CountLimit) named.Add($"'{processor}' (entry {entry.Index})");
+            if (descriptions.Count < ProcessorSet.MaxCount) descriptions.Add($"'{processor}' (entry {entry.Index})");
         }
 
-        return named.Count == 0 ? null : $"{(named.Count == 1 ? "the processor" : "the processors")} {string.Join(", ", named)}";
+        return descriptions.Count == 0 ? null : $"{(descriptions.Count == 1 ? "the processor" : "the processors")} {string.Join(", ", descriptions)}";
     }
 }

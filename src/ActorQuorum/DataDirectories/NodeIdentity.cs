@@ -14,28 +14,28 @@ internal static class NodeIdentity
     /// <exception cref="StorageDamagedException">The join file is damaged.</exception>
     public static ClusterIdentity Find(IFileSystem files, NodeOptions options)
     {
-        if (options.Storage == StorageKind.Memory) return ClusterIdentity.Of(options);
+        if (options.Storage == StorageKind.Memory) return ClusterIdentity.Create(options);
         var directory = options.DataDirectory;
-        var joined = JoinFile.Read(files, directory);
+        var storedJoin = JoinFile.Read(files, directory);
         if (options.Join is { } join)
         {
-            var isOwned = IsOwned(files, directory);
-            if (!isOwned) EraDirectories.ThrowIfDataExists(files, directory);
-            var isFree = !isOwned || ResetDirectory.IsOne(files, options);
-            if (!isFree && !IsSame(joined, join)) throw Taken(directory, joined, join);
+            var hasIdentity = HasIdentityFile(files, directory);
+            if (!hasIdentity) EraDirectories.ThrowIfDataExists(files, directory);
+            var isFree = !hasIdentity || ResetDirectory.IsResetAndEmpty(files, options);
+            if (!isFree && !IsSame(storedJoin, join)) throw WrongClusterError(directory, storedJoin, join);
             if (isFree) JoinFile.Write(files, directory, join);
-            joined = isFree ? join : joined;
+            storedJoin = isFree ? join : storedJoin;
         }
 
-        if (joined is not null) ResetDirectory.HandOver(files, options, joined);
-        return ClusterIdentity.Of(options with { Join = joined });
+        if (storedJoin is not null) ResetDirectory.AssignToCluster(files, options, storedJoin);
+        return ClusterIdentity.Create(options with { Join = storedJoin });
     }
 
     /// <summary>
     /// Returns the node's identity once its storage is open. If the node has gone solo, its cluster id differs from the configured id,
     /// and the members come from its log (docs/snapshots.md, "Eras").
     /// </summary>
-    public static ClusterIdentity In(ClusterIdentity configured, NodeStorage storage)
+    public static ClusterIdentity FromStorage(ClusterIdentity configured, NodeStorage storage)
     {
         if (storage.ClusterId == configured.ClusterId) return configured;
         var others = storage.Durable.LatestMembership().Members.Where(member => member.Id != configured.Self.Id).Select(member =>
@@ -50,15 +50,15 @@ internal static class NodeIdentity
         };
     }
 
-    public static ClusterJoin? JoinedBefore(IFileSystem files, NodeOptions options) =>
-        options.Storage == StorageKind.Disk && IsOwned(files, options.DataDirectory) && !ResetDirectory.IsOne(files, options)
+    public static ClusterJoin? FindPreviousJoin(IFileSystem files, NodeOptions options) =>
+        options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory) && !ResetDirectory.IsResetAndEmpty(files, options)
             ? JoinFile.Read(files, options.DataDirectory)
             : null;
 
-    private static bool IsSame(ClusterJoin? joined, ClusterJoin join) =>
-        joined is not null && joined.ClusterId == join.ClusterId && joined.Self == join.Self;
+    private static bool IsSame(ClusterJoin? storedJoin, ClusterJoin join) =>
+        storedJoin is not null && storedJoin.ClusterId == join.ClusterId && storedJoin.Self == join.Self;
 
-    private static bool IsOwned(IFileSystem files, string directory)
+    private static bool HasIdentityFile(IFileSystem files, string directory)
     {
         try
         {
@@ -70,9 +70,9 @@ internal static class NodeIdentity
         }
     }
 
-    private static DataDirectoryException Taken(string directory, ClusterJoin? joined, ClusterJoin join) => new(
+    private static DataDirectoryException WrongClusterError(string directory, ClusterJoin? storedJoin, ClusterJoin join) => new(
         $"The data directory {directory} belongs to "
-        + $"{(joined is null ? "a founder of a cluster" : $"member {joined.Self} of cluster {joined.ClusterId:x}")}, "
+        + $"{(storedJoin is null ? "a founder of a cluster" : $"member {storedJoin.Self} of cluster {storedJoin.ClusterId:x}")}, "
         + $"but the node was asked to join cluster {join.ClusterId:x} as member {join.Self}. "
         + "Give it its own directory, or start it without --join, "
         + "or clear the directory with `aq reset` if you no longer need its data.");

@@ -92,7 +92,7 @@ internal sealed class NodeStorage : IDisposable
             var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
-            log.TakeTrim()?.Invoke();
+            log.TakeTrimJob()?.Invoke();
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 IsReset = identity.IsReset, Snapshots = snapshots, Notes = notes,
@@ -108,7 +108,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
     private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, IStateMachine machine)
     {
-        if (MissingProcessors.Name(storage.Durable, machine) is not { } missing) return;
+        if (MissingProcessors.Describe(storage.Durable, machine) is not { } missing) return;
         storage.Log.Dispose();
         throw new DataDirectoryException(
             $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "

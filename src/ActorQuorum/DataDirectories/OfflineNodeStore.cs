@@ -35,18 +35,18 @@ internal sealed class OfflineNodeStore : IDisposable
 
         // A node that joined got its ids from the cluster, so they cannot be derived from its configuration.
         ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
-        ClusterIdentity configured = ClusterIdentity.Of(options with { Join = joined });
+        ClusterIdentity configured = ClusterIdentity.Create(options with { Join = joined });
         DataDirectory directory = DataDirectory.OpenStopped(files, options.DataDirectory);
         IdentityFile identity = directory.Identity;
 
         // If a reset node crashes while joining another cluster, its join file and identity file can disagree. The next start fixes that.
-        bool isBetween = identity.IsReset && joined is not null && identity.MemberName == configured.Self.Name;
-        if (isBetween || (identity.Member == configured.Self.Id && identity.ConfiguredAs == configured.ClusterId))
+        bool isJoinInterrupted = identity.IsReset && joined is not null && identity.MemberName == configured.Self.Name;
+        if (isJoinInterrupted || (identity.Member == configured.Self.Id && identity.ConfiguredClusterId == configured.ClusterId))
             return new OfflineNodeStore(files, directory, configured, options.Log.SegmentSizeBytes);
         directory.Dispose();
         throw new DataDirectoryException(
             $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) "
-            + $"of cluster {identity.ConfiguredAs:x16}, but the configuration specifies "
+            + $"of cluster {identity.ConfiguredClusterId:x16}, but the configuration specifies "
             + $"member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}.");
     }
 
@@ -55,7 +55,7 @@ internal sealed class OfflineNodeStore : IDisposable
     /// it again. It never founds a cluster, but can join a different one. A solo node returns to its configured cluster.
     /// </summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
-    public void Reset(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ConfiguredAs);
+    public void Reset(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ConfiguredClusterId);
 
     /// <summary>Like <see cref="Reset"/>, but a solo node stays in its current cluster.</summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
@@ -82,8 +82,8 @@ internal sealed class OfflineNodeStore : IDisposable
                 $"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
         IdentityFile identity = Identity with
         {
-            ClusterId = DataDirectory.Draw(newClusterId),
-            Incarnation = DataDirectory.Draw(newIncarnation),
+            ClusterId = DataDirectory.NextNonZero(newClusterId),
+            Incarnation = DataDirectory.NextNonZero(newIncarnation),
             Era = Identity.Era + 1,
             IsReset = false,
         };
@@ -95,14 +95,14 @@ internal sealed class OfflineNodeStore : IDisposable
     /// Creates a data directory from a snapshot, and closes the snapshot file. The directory must be empty or missing. The node becomes
     /// a single-node cluster with a new cluster id and a higher term. Other members can be added afterwards.
     /// </summary>
-    public static (SnapshotHead Head, IdentityFile Identity) Restore(
+    public static (SnapshotHeader Head, IdentityFile Identity) Restore(
         IFileSystem files, IFile snapshot, string path, NodeOptions options,
         Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
     {
         var machine = new KeyValueStore();
-        SnapshotHead head = ReadWhole(snapshot, path, machine);
+        SnapshotHeader head = ReadAndVerify(snapshot, path, machine);
         files.CreateDirectory(options.DataDirectory);
-        using IDisposable taken = DataDirectory.Take(files, options.DataDirectory);
+        using IDisposable directoryLock = DataDirectory.AcquireLock(files, options.DataDirectory);
         if (files.List(options.DataDirectory).Contains(IdentityFile.Name))
         {
             throw new DataDirectoryException(
@@ -111,43 +111,43 @@ internal sealed class OfflineNodeStore : IDisposable
         }
 
         // A log without an identity may still be needed, so a directory with unknown content is never overwritten.
-        if (files.ListDirectories(options.DataDirectory).Count > 0 || !files.List(options.DataDirectory).All(DataDirectory.IsOfLock))
+        if (files.ListDirectories(options.DataDirectory).Count > 0 || !files.List(options.DataDirectory).All(DataDirectory.IsLockFile))
         {
             throw new DataDirectoryException(
                 $"{options.DataDirectory} is not empty, and may contain a node's log. "
                 + "Choose a new directory, or move this one away. Nothing was changed.");
         }
 
-        ClusterIdentity configured = ClusterIdentity.Of(options);
+        ClusterIdentity configured = ClusterIdentity.Create(options);
         var identity = new IdentityFile(
-            DataDirectory.Draw(newClusterId), configured.Self.Id, configured.Self.Name, DataDirectory.Draw(newIncarnation))
+            DataDirectory.NextNonZero(newClusterId), configured.Self.Id, configured.Self.Name, DataDirectory.NextNonZero(newIncarnation))
         {
-            Era = 1, ConfiguredAs = configured.ClusterId,
+            Era = 1, ConfiguredClusterId = configured.ClusterId,
         };
-        var held = new DurableState(HardState.Initial, [])
+        var durable = new DurableState(HardState.Initial, [])
         {
             Base = new LogBase(head.Metadata.Index, head.Metadata.Term, IsReset: false), Snapshot = head.Metadata,
         };
         MakeSoloDirectory(
-            files, options.DataDirectory, identity, configured.Self, new StoredState(machine, held), options.Log.SegmentSizeBytes, now);
+            files, options.DataDirectory, identity, configured.Self, new StoredState(machine, durable), options.Log.SegmentSizeBytes, now);
         return (head, identity);
     }
 
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
         _files,
         _directory.Root,
-        Identity with { ClusterId = clusterId, Incarnation = DataDirectory.Draw(newIncarnation), Era = Identity.Era + 1, IsReset = true },
+        Identity with { ClusterId = clusterId, Incarnation = DataDirectory.NextNonZero(newIncarnation), Era = Identity.Era + 1, IsReset = true },
         _segmentSizeBytes);
 
     /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>
-    private static SnapshotHead ReadWhole(IFile file, string path, KeyValueStore machine)
+    private static SnapshotHeader ReadAndVerify(IFile file, string path, KeyValueStore machine)
     {
         using var reader = new SnapshotReader(file, path, withHash: true);
         IStateRestore restore = machine.BeginRestore();
         restore.Read(reader);
         reader.Finish();
         restore.Install();
-        return reader.Head;
+        return reader.Header;
     }
 
     public void Dispose() => _directory.Dispose();
@@ -156,11 +156,11 @@ internal sealed class OfflineNodeStore : IDisposable
         IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
         long segmentSizeBytes, DateTimeOffset now)
     {
-        DurableState alone = ClusterOfOne.Of(
+        DurableState soloState = ClusterOfOne.Create(
             stored.Durable,
             new Voter(identity.Member, identity.Incarnation),
             new MemberContact(self.Name, self.PeerAddress, self.ClientAddress));
-        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, alone, now);
+        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now);
     }
 
     /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>

@@ -11,34 +11,34 @@ namespace ActorQuorum.DataDirectories;
 internal static class ResetDirectory
 {
     /// <exception cref="DataDirectoryException">The directory was reset, but its node is running.</exception>
-    public static bool IsOne(IFileSystem files, NodeOptions options)
+    public static bool IsResetAndEmpty(IFileSystem files, NodeOptions options)
     {
         if (!WasReset(files, options.DataDirectory)) return false;
         using var directory = DataDirectory.OpenStopped(files, options.DataDirectory);
-        return HoldsNothing(files, directory, options.Log.SegmentSizeBytes);
+        return IsEmpty(files, directory, options.Log.SegmentSizeBytes);
     }
 
     /// <summary>
     /// Starts a new era that belongs to the cluster being joined. Does nothing unless the directory was reset and is still empty.
     /// </summary>
-    public static void HandOver(IFileSystem files, NodeOptions options, ClusterJoin join)
+    public static void AssignToCluster(IFileSystem files, NodeOptions options, ClusterJoin join)
     {
         if (!WasReset(files, options.DataDirectory)) return;
         using var directory = DataDirectory.OpenStopped(files, options.DataDirectory);
         var identity = directory.Identity;
-        var isThere = identity.ConfiguredAs == join.ClusterId && identity.Member == join.Self;
-        if (isThere || identity.MemberName != options.Name || !HoldsNothing(files, directory, options.Log.SegmentSizeBytes)) return;
-        var next = identity with { ClusterId = join.ClusterId, ConfiguredAs = join.ClusterId, Member = join.Self, Era = identity.Era + 1 };
+        var isAssigned = identity.ConfiguredClusterId == join.ClusterId && identity.Member == join.Self;
+        if (isAssigned || identity.MemberName != options.Name || !IsEmpty(files, directory, options.Log.SegmentSizeBytes)) return;
+        var next = identity with { ClusterId = join.ClusterId, ConfiguredClusterId = join.ClusterId, Member = join.Self, Era = identity.Era + 1 };
         DataDirectoryReset.Begin(files, directory.Root, next, options.Log.SegmentSizeBytes);
     }
 
     private static bool WasReset(IFileSystem files, string directory) =>
-        FilesIn(files, directory).Contains(IdentityFile.Name) && IdentityFile.Read(files, directory).IsReset;
+        ListFiles(files, directory).Contains(IdentityFile.Name) && IdentityFile.Read(files, directory).IsReset;
 
-    private static bool HoldsNothing(IFileSystem files, DataDirectory directory, long segmentSizeBytes)
+    private static bool IsEmpty(IFileSystem files, DataDirectory directory, long segmentSizeBytes)
     {
         var identity = directory.Identity;
-        if (!files.List(directory.LogDirectory).Any(name => SegmentHeader.NumberOf(name) is not null)) return false;
+        if (!files.List(directory.LogDirectory).Any(name => SegmentHeader.ParseFileName(name) is not null)) return false;
         using var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
         {
             ClusterId = identity.ClusterId,
@@ -47,10 +47,10 @@ internal static class ResetDirectory
             SegmentSizeBytes = segmentSizeBytes,
         }, out var recovered);
         var isEmpty = recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
-        return isEmpty && FilesIn(files, directory.SnapshotDirectory).All(name => !name.EndsWith(".snap", StringComparison.Ordinal));
+        return isEmpty && ListFiles(files, directory.SnapshotDirectory).All(name => !name.EndsWith(".snap", StringComparison.Ordinal));
     }
 
-    private static IReadOnlyList<string> FilesIn(IFileSystem files, string directory)
+    private static IReadOnlyList<string> ListFiles(IFileSystem files, string directory)
     {
         try
         {

@@ -17,22 +17,22 @@ internal enum DiskSpace
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
-    private long? _lastAsked;
+    private long? _measuredAt;
     private DiskSpace _space;
     private long _freeBytes = -1;
 
     /// <summary>The free space as last measured. Null if it was never measured. Any thread can read it.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
 
-    public static DiskSpace SpaceOf(long freeBytes, long reserveBytes) =>
+    public static DiskSpace Classify(long freeBytes, long reserveBytes) =>
         freeBytes >= reserveBytes ? DiskSpace.Enough : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
 
     public DiskSpace Measure()
     {
-        if (_lastAsked is { } asked && time.GetElapsedTime(asked) < Period) return _space;
-        _lastAsked = time.GetTimestamp();
-        var freeBytes = files.FreeBytes(directory);
+        if (_measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period) return _space;
+        _measuredAt = time.GetTimestamp();
+        var freeBytes = files.GetFreeBytes(directory);
         Volatile.Write(ref _freeBytes, freeBytes);
-        return _space = SpaceOf(freeBytes, reserveBytes);
+        return _space = Classify(freeBytes, reserveBytes);
     }
 }

@@ -30,7 +30,7 @@ internal interface IFileSystem
     /// <summary>Makes the creations, renames and deletions in <paramref name="directory"/> durable.</summary>
     void FlushDirectory(string directory);
 
-    long FreeBytes(string directory);
+    long GetFreeBytes(string directory);
 
     /// <summary>
     /// Locks the file at <paramref name="path"/> until the result is disposed or the process dies. Returns null if it is already locked, by
@@ -52,7 +52,7 @@ internal interface IFile : IDisposable
     /// Preallocates space by writing zeros after the content. Later appends overwrite the zeros without changing the file size, so a
     /// flush does not have to write metadata. After a crash, the file may still end with the zeros. Does nothing if the disk is full.
     /// </summary>
-    void Prepare(int bytes);
+    void Preallocate(int bytes);
 
     /// <summary>Removes unused preallocated space. Durable only after <see cref="Flush"/>.</summary>
     void Trim();

@@ -4,7 +4,7 @@ namespace ActorQuorum.Files;
 
 internal sealed class LocalFile : IFile
 {
-    private static readonly int[] FullCodes =
+    private static readonly int[] DiskFullCodes =
         OperatingSystem.IsWindows() ? [unchecked((int)0x80070070), unchecked((int)0x80070027)]
         : OperatingSystem.IsLinux() ? [28, 122] // ENOSPC, EDQUOT
         : [28, 69];
@@ -14,7 +14,7 @@ internal sealed class LocalFile : IFile
     private readonly FileStream _stream;
     private readonly SafeFileHandle _handle;
     private readonly string _path;
-    private bool _isPrepared;
+    private bool _isPreallocated;
 
     public LocalFile(string path, bool create)
         : this(path, PrivateFiles.Open(path, create ? FileMode.OpenOrCreate : FileMode.Open, FileShare.Read | FileShare.Delete))
@@ -37,7 +37,7 @@ internal sealed class LocalFile : IFile
         }
     }
 
-    public static LocalFile OpenToRead(string path) =>
+    public static LocalFile OpenRead(string path) =>
         new(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, bufferSize: 0));
 
     public long Length { get; private set; }
@@ -48,9 +48,9 @@ internal sealed class LocalFile : IFile
         Length += bytes.Length;
     }
 
-    public void Prepare(int bytes)
+    public void Preallocate(int bytes)
     {
-        _isPrepared = true;
+        _isPreallocated = true;
         try
         {
             for (int written = 0; written < bytes; written += Zeros.Length)
@@ -65,8 +65,8 @@ internal sealed class LocalFile : IFile
 
     public void Trim()
     {
-        if (_isPrepared) RandomAccess.SetLength(_handle, Length);
-        _isPrepared = false;
+        if (_isPreallocated) RandomAccess.SetLength(_handle, Length);
+        _isPreallocated = false;
     }
 
     public int Read(long offset, Span<byte> into)
@@ -89,7 +89,7 @@ internal sealed class LocalFile : IFile
         {
             PlatformCalls.FlushData(_handle, _path);
         }
-        catch (IOException failure) when (FullCodes.Contains(failure.HResult))
+        catch (IOException failure) when (DiskFullCodes.Contains(failure.HResult))
         {
             // Some file systems report a full disk only when they flush.
             throw new DiskFullException(_path, failure);
@@ -104,7 +104,7 @@ internal sealed class LocalFile : IFile
         {
             RandomAccess.Write(_handle, bytes, offset);
         }
-        catch (IOException failure) when (FullCodes.Contains(failure.HResult))
+        catch (IOException failure) when (DiskFullCodes.Contains(failure.HResult))
         {
             throw new DiskFullException(_path, failure);
         }

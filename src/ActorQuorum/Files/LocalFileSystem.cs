@@ -7,12 +7,12 @@ internal sealed class LocalFileSystem : IFileSystem
     public void CreateDirectory(string directory)
     {
         var missing = new Stack<string>();
-        for (string? at = Path.GetFullPath(directory); at is not null && !Directory.Exists(at); at = Path.GetDirectoryName(at))
-            missing.Push(at);
-        foreach (string at in missing)
+        for (string? path = Path.GetFullPath(directory); path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
+            missing.Push(path);
+        foreach (string path in missing)
         {
-            PrivateFiles.CreateDirectory(at);
-            if (Path.GetDirectoryName(at) is { } parent)
+            PrivateFiles.CreateDirectory(path);
+            if (Path.GetDirectoryName(path) is { } parent)
                 PlatformCalls.FlushDirectory(parent);
         }
     }
@@ -37,7 +37,7 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public void FlushDirectory(string directory) => PlatformCalls.FlushDirectory(directory);
 
-    public long FreeBytes(string directory)
+    public long GetFreeBytes(string directory)
     {
         string full = Path.GetFullPath(directory);
         return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(full)! : full).AvailableFreeSpace;

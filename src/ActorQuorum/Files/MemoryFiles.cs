@@ -60,16 +60,16 @@ internal sealed class MemoryFiles : IFileSystem
     {
     }
 
-    public long FreeBytes(string directory) => long.MaxValue;
+    public long GetFreeBytes(string directory) => long.MaxValue;
 
     public IDisposable? TryLock(string path) => throw new NotSupportedException("In-memory files cannot be locked.");
 
     /// <summary>Stores the content in chunks, because a single array has a size limit and must be copied to grow.</summary>
     private sealed class Content
     {
-        private const int PieceBytes = 1 << 20;
+        private const int ChunkBytes = 1 << 20;
         private readonly Lock _gate = new();
-        private readonly List<byte[]> _pieces = [];
+        private readonly List<byte[]> _chunks = [];
         private long _length;
 
         public long Length => Interlocked.Read(ref _length);
@@ -80,13 +80,13 @@ internal sealed class MemoryFiles : IFileSystem
             {
                 while (!bytes.IsEmpty)
                 {
-                    int at = (int)(_length % PieceBytes);
+                    int at = (int)(_length % ChunkBytes);
                     if (at == 0)
-                        _pieces.Add(new byte[PieceBytes]);
-                    ReadOnlySpan<byte> fits = bytes[..Math.Min(bytes.Length, PieceBytes - at)];
-                    fits.CopyTo(_pieces[^1].AsSpan(at));
-                    Interlocked.Add(ref _length, fits.Length);
-                    bytes = bytes[fits.Length..];
+                        _chunks.Add(new byte[ChunkBytes]);
+                    ReadOnlySpan<byte> slice = bytes[..Math.Min(bytes.Length, ChunkBytes - at)];
+                    slice.CopyTo(_chunks[^1].AsSpan(at));
+                    Interlocked.Add(ref _length, slice.Length);
+                    bytes = bytes[slice.Length..];
                 }
             }
         }
@@ -98,10 +98,10 @@ internal sealed class MemoryFiles : IFileSystem
                 int total = (int)Math.Clamp(_length - offset, 0, into.Length);
                 for (int read = 0; read < total;)
                 {
-                    byte[] piece = _pieces[(int)((offset + read) / PieceBytes)];
-                    int at = (int)((offset + read) % PieceBytes);
-                    int count = Math.Min(total - read, PieceBytes - at);
-                    piece.AsSpan(at, count).CopyTo(into[read..]);
+                    byte[] chunk = _chunks[(int)((offset + read) / ChunkBytes)];
+                    int at = (int)((offset + read) % ChunkBytes);
+                    int count = Math.Min(total - read, ChunkBytes - at);
+                    chunk.AsSpan(at, count).CopyTo(into[read..]);
                     read += count;
                 }
 
@@ -116,7 +116,7 @@ internal sealed class MemoryFiles : IFileSystem
 
         public void Append(ReadOnlySpan<byte> bytes) => content.Append(bytes);
 
-        public void Prepare(int bytes)
+        public void Preallocate(int bytes)
         {
         }
 

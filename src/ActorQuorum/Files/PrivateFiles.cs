@@ -9,7 +9,7 @@ internal static class PrivateFiles
 {
     public const UnixFileMode FilePermissions = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode DirectoryPermissions = FilePermissions | UnixFileMode.UserExecute;
-    private const UnixFileMode PermissionsOfOthers =
+    private const UnixFileMode GroupAndOtherPermissions =
         UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
@@ -29,11 +29,11 @@ internal static class PrivateFiles
     }
 
     /// <summary>Returns a warning if other users can access an existing data directory; otherwise, null.</summary>
-    public static string? FindExposure(string directory)
+    public static string? GetPermissionWarning(string directory)
     {
         if (OperatingSystem.IsWindows() || !Directory.Exists(directory)) return null;
         var mode = File.GetUnixFileMode(directory);
-        return (mode & PermissionsOfOthers) == 0
+        return (mode & GroupAndOtherPermissions) == 0
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,

@@ -3,8 +3,8 @@ namespace ActorQuorum.Files;
 /// <summary>Thrown when data that was already on disk is missing or damaged. The node does not start.</summary>
 internal sealed class StorageDamagedException : IOException
 {
-    public StorageDamagedException(string file, long offset, string what)
-        : base($"The log is damaged: {file} at offset {offset}: {what}. A crash does not cause this: acknowledged entries "
+    public StorageDamagedException(string file, long offset, string problem)
+        : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash does not cause this: acknowledged entries "
             + "may be lost. Restore the data directory from a copy, or move it away and let this node join again with an empty one. "
             + "Do not repair the file by hand.")
     {
@@ -32,8 +32,8 @@ internal sealed class DataDirectoryException : IOException
 /// <summary>Thrown when a newer version wrote the data directory in a format that this version cannot read.</summary>
 internal sealed class NewerFormatException : IOException
 {
-    public NewerFormatException(string file, long offset, string what)
-        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {what}. "
+    public NewerFormatException(string file, long offset, string problem)
+        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
             + "Start the node with that version. Nothing was changed.")
     {
     }
@@ -50,17 +50,17 @@ internal sealed class DiskFullException : IOException
 /// <summary>Thrown when a snapshot is incomplete or damaged, or is not a snapshot. Nothing was changed.</summary>
 internal sealed class SnapshotDamagedException : IOException
 {
-    public SnapshotDamagedException(string file, long offset, string what)
-        : base($"The snapshot {file} is damaged at offset {offset}: {what}. Use another copy. Nothing was changed.")
+    public SnapshotDamagedException(string file, long offset, string problem)
+        : base($"The snapshot {file} is damaged at offset {offset}: {problem}. Use another copy. Nothing was changed.")
     {
         File = file;
         Offset = offset;
-        What = what;
+        Problem = problem;
     }
 
     public string File { get; }
 
     public long Offset { get; }
 
-    public string What { get; }
+    public string Problem { get; }
 }

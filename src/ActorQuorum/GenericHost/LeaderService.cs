@@ -20,17 +20,17 @@ internal sealed class LeaderService<T>(
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        node.WhileLeadingAsync((role, leading) => RunUntilDoneAsync(new(role.Term), leading), stoppingToken);
+        node.WhileLeadingAsync((role, leadershipToken) => RunUntilDoneAsync(new(role.Term), leadershipToken), stoppingToken);
 
-    private async Task RunUntilDoneAsync(LeaderTerm term, CancellationToken leading)
+    private async Task RunUntilDoneAsync(LeaderTerm term, CancellationToken leadershipToken)
     {
         var pause = s_firstPause;
         while (true)
         {
             log.LogInformation("{Service} starts, because this node is the leader in term {Term}", typeof(T).Name, term.Number);
             var startTime = _time.GetTimestamp();
-            var error = await RunOnceAsync(term, leading).ConfigureAwait(false);
-            if (error is null || leading.IsCancellationRequested)
+            var error = await RunOnceAsync(term, leadershipToken).ConfigureAwait(false);
+            if (error is null || leadershipToken.IsCancellationRequested)
             {
                 if (error is null or OperationCanceledException)
                     log.LogInformation("{Service} has ended in term {Term}", typeof(T).Name, term.Number);
@@ -41,13 +41,13 @@ internal sealed class LeaderService<T>(
 
             if (_time.GetElapsedTime(startTime) > s_maxPause) pause = s_firstPause;
             log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
-            await Task.Delay(pause, _time, leading).ConfigureAwait(false);
+            await Task.Delay(pause, _time, leadershipToken).ConfigureAwait(false);
             pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
         }
     }
 
     /// <summary>Runs a new instance of the service until it completes or is cancelled. Returns its exception, if any.</summary>
-    private async Task<Exception?> RunOnceAsync(LeaderTerm term, CancellationToken leading)
+    private async Task<Exception?> RunOnceAsync(LeaderTerm term, CancellationToken leadershipToken)
     {
         try
         {
@@ -56,7 +56,7 @@ internal sealed class LeaderService<T>(
             var service = scope.ServiceProvider.GetRequiredService<T>();
             try
             {
-                await service.StartAsync(leading).ConfigureAwait(false);
+                await service.StartAsync(leadershipToken).ConfigureAwait(false);
             }
             catch when (service is BackgroundService { ExecuteTask: { } started })
             {
@@ -66,8 +66,8 @@ internal sealed class LeaderService<T>(
             }
 
             // Only a BackgroundService exposes its completion. Other services run until they are stopped.
-            var work = (service as BackgroundService)?.ExecuteTask ?? Task.Delay(Timeout.InfiniteTimeSpan, leading);
-            await work.WaitAsync(leading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var work = (service as BackgroundService)?.ExecuteTask ?? Task.Delay(Timeout.InfiniteTimeSpan, leadershipToken);
+            await work.WaitAsync(leadershipToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await EndAsync(service, work).ConfigureAwait(false);
             await work.ConfigureAwait(false);
             return null;

@@ -13,7 +13,7 @@ internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, ISer
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (builder.IsHostStoppedToo) _ = StopHostWithNode();
+        if (builder.StopsHostOnFailure) _ = StopHostOnFailureAsync();
         return Task.CompletedTask;
     }
 
@@ -27,7 +27,7 @@ internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, ISer
         await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task StopHostWithNode()
+    private async Task StopHostOnFailureAsync()
     {
         await node.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (node.Completion.IsFaulted) services.GetService<IHostApplicationLifetime>()?.StopApplication();

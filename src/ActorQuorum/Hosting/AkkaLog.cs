@@ -11,10 +11,10 @@ namespace ActorQuorum.Hosting;
 /// </summary>
 internal sealed class AkkaLog : MinimalLogger
 {
-    private const int EarlyLimit = 256;
+    private const int MaxBufferedEvents = 256;
 
     private readonly Lock _gate = new();
-    private readonly List<LogEvent> _early = [];
+    private readonly List<LogEvent> _buffered = [];
     private ILoggerFactory? _loggers;
 
     /// <summary>Sets the target log, and writes the events buffered since Akka created this logger.</summary>
@@ -23,8 +23,8 @@ internal sealed class AkkaLog : MinimalLogger
         lock (_gate)
         {
             _loggers = loggers;
-            foreach (var line in _early) Write(loggers, line);
-            _early.Clear();
+            foreach (var line in _buffered) Write(loggers, line);
+            _buffered.Clear();
         }
     }
 
@@ -37,7 +37,7 @@ internal sealed class AkkaLog : MinimalLogger
             {
                 if (_loggers is null)
                 {
-                    if (_early.Count < EarlyLimit) _early.Add(line);
+                    if (_buffered.Count < MaxBufferedEvents) _buffered.Add(line);
                     return;
                 }
 
@@ -51,15 +51,15 @@ internal sealed class AkkaLog : MinimalLogger
     private static void Write(ILoggerFactory loggers, LogEvent line)
     {
         var log = loggers.CreateLogger(line.LogClass?.FullName ?? line.LogSource);
-        if (!IsOfRemoting(line))
-            log.Log(LevelOf(line.LogLevel()), line.Cause, "{Message:l}", line.Message);
+        if (!IsFromRemoting(line))
+            log.Log(ToLogLevel(line.LogLevel()), line.Cause, "{Message:l}", line.Message);
         else if (IsLostMessage(line))
-            log.Log(LevelOf(line.LogLevel()), "A message between members was lost: {Reason:l}", line.Cause.Message);
+            log.Log(ToLogLevel(line.LogLevel()), "A message between members was lost: {Reason:l}", line.Cause.Message);
         else
             log.LogDebug(line.Cause, "{Message:l}", line.Message);
     }
 
-    private static bool IsOfRemoting(LogEvent line) =>
+    private static bool IsFromRemoting(LogEvent line) =>
         line.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal)
         || line.LogSource.Contains("/system/transports", StringComparison.Ordinal)
         || line.LogSource.StartsWith("remoting", StringComparison.Ordinal);
@@ -70,7 +70,7 @@ internal sealed class AkkaLog : MinimalLogger
     private static bool IsLostMessage(LogEvent line) =>
         line.Cause is not null && line.LogClass?.Name is "EndpointWriter" or "EndpointReader" && line.LogLevel() >= AkkaLevel.WarningLevel;
 
-    private static LogLevel LevelOf(AkkaLevel level) => level switch
+    private static LogLevel ToLogLevel(AkkaLevel level) => level switch
     {
         AkkaLevel.DebugLevel => LogLevel.Debug,
         AkkaLevel.InfoLevel => LogLevel.Information,

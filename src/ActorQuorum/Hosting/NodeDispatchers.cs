@@ -10,5 +10,5 @@ internal static class NodeDispatchers
     public const string Clock = "akka.actorquorum.clock";
     public const string Remote = "akka.actorquorum.remote";
 
-    public static string Of(string actor) => $"akka.actorquorum.{actor}";
+    public static string GetPath(string actor) => $"akka.actorquorum.{actor}";
 }

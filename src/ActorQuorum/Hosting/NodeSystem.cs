@@ -16,7 +16,7 @@ internal static class NodeSystem
     /// <exception cref="InvalidOperationException">The <c>akka { }</c> section contains an unsupported value.</exception>
     public static ActorSystem Create(NodeSystemOptions options)
     {
-        var settings = NodeSystemSettings.Of(options);
+        var settings = NodeSystemSettings.Create(options);
         NodeSystemCheck.Check(settings, options.Limits);
 
         var log = options.Loggers;
@@ -24,7 +24,7 @@ internal static class NodeSystem
         var load = new InboundLoad(options.Limits.PeerQueue, settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue);
         var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
-        if (options.Listening is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
+        if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
         try
         {
             var system = ActorSystem.Create(Name, setup);
@@ -33,9 +33,9 @@ internal static class NodeSystem
         }
         catch (Exception cause)
         {
-            options.Listening?.Dispose();
+            options.ListeningSocket?.Dispose();
             if (Find<InsecurePeersException>(cause) is { } insecure) throw insecure;
-            if (Find<IOException>(cause) is { InnerException: SocketException socket } taken) throw new IOException(taken.Message, socket);
+            if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError) throw new IOException(bindError.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
             throw new InvalidOperationException(
                 $"The node's actor system cannot start: {reason}. Check the akka section of the configuration file.", cause);
@@ -51,7 +51,7 @@ internal static class NodeSystem
         {
             null => null,
             T found => found,
-            AggregateException many => many.InnerExceptions.Select(Find<T>).FirstOrDefault(found => found is not null),
+            AggregateException aggregate => aggregate.InnerExceptions.Select(Find<T>).FirstOrDefault(found => found is not null),
             _ => Find<T>(cause.InnerException),
         };
 

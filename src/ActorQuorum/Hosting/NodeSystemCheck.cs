@@ -8,7 +8,7 @@ namespace ActorQuorum.Hosting;
 /// </summary>
 internal static class NodeSystemCheck
 {
-    private static readonly string[] Fixed =
+    private static readonly string[] FixedSettings =
     [
         "akka.actor.provider", "akka.stdout-logger-class", "akka.remote.untrusted-mode", "akka.remote.trusted-selection-paths",
         "akka.remote.use-passive-connections", "akka.actor.serializers.actorquorum",
@@ -19,11 +19,11 @@ internal static class NodeSystemCheck
 
     public static void Check(Config settings, LimitOptions limits)
     {
-        foreach (var path in Fixed)
+        foreach (var path in FixedSettings)
         {
-            var (given, needed) = (settings.GetValue(path).ToString(), NodeSystemSettings.Defaults.GetValue(path).ToString());
-            if (given == needed) continue;
-            throw new InvalidOperationException($"{path} must be {needed}, but is {given}: remove it from the akka section.");
+            var (actual, expected) = (settings.GetValue(path).ToString(), NodeSystemSettings.Defaults.GetValue(path).ToString());
+            if (actual == expected) continue;
+            throw new InvalidOperationException($"{path} must be {expected}, but is {actual}: remove it from the akka section.");
         }
 
         if (settings.GetBoolean("akka.actor.serialize-messages"))

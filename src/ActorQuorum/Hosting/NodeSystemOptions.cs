@@ -15,7 +15,7 @@ internal sealed record NodeSystemOptions
     public HostAndPort? Listen { get; init; }
 
     /// <summary>A socket that is already listening. The system closes it.</summary>
-    public Socket? Listening { get; init; }
+    public Socket? ListeningSocket { get; init; }
 
     /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
     public bool IsInsecure { get; init; }

@@ -27,13 +27,13 @@ internal static class NodeSystemSettings
     /// <summary>
     /// Combines the settings. The user's settings override those derived from the node, which override <see cref="Defaults"/>.
     /// </summary>
-    public static Config Of(NodeSystemOptions options)
+    public static Config Create(NodeSystemOptions options)
     {
         var text = new StringBuilder();
         AppendSocket(text, options);
         AppendRuntime(text, options);
-        var ofNode = ConfigurationFactory.ParseString(text.ToString()).WithFallback(Defaults);
-        var settings = (options.Akka ?? Config.Empty).WithFallback(ofNode);
+        var nodeSettings = ConfigurationFactory.ParseString(text.ToString()).WithFallback(Defaults);
+        var settings = (options.Akka ?? Config.Empty).WithFallback(nodeSettings);
 
         // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
         return ConfigurationFactory.ParseString($"akka.stdout-loglevel = {settings.GetString("akka.loglevel")}").WithFallback(settings);

@@ -32,7 +32,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     /// Raised when the members' states differ and the corrupt member cannot be identified. An alarm raised for a specific member does
     /// not restrict requests, because that member repairs itself.
     /// </summary>
-    private static readonly ActiveAlarm s_disputed = new(AlarmType.Corrupt, 0);
+    private static readonly ActiveAlarm s_unattributedCorruption = new(AlarmType.Corrupt, 0);
 
     private static readonly Refusal s_noSpace = new(ResourceExhausted, "etcdserver: mvcc: database space exceeded");
     private static readonly Refusal s_corrupt = new(DataLoss, "etcdserver: corrupt cluster");
@@ -75,12 +75,12 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     {
         if (IsEmpty || kind is CommandKind.Alarm or CommandKind.ClusterAlarm or CommandKind.Auth or CommandKind.HashKV
             or CommandKind.DeleteRange or CommandKind.Compact or CommandKind.LeaseRevoke or CommandKind.LeasesExpired) return null;
-        if (Activated.Any(alarm => alarm.Type == AlarmType.Corrupt) || Raised.Contains(s_disputed)) return s_corrupt;
+        if (Activated.Any(alarm => alarm.Type == AlarmType.Corrupt) || Raised.Contains(s_unattributedCorruption)) return s_corrupt;
         return HasNoSpace && Command.NeedsSpace(kind, request) ? s_noSpace : null;
     }
 
     /// <summary>Applies etcd's AlarmRequest and returns the new set. The answer lists the requested or changed alarms.</summary>
-    public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isOfCluster, out byte[] answer, out Refusal? refusal)
+    public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isFromCluster, out byte[] answer, out Refusal? refusal)
     {
         (answer, refusal) = ([], null);
         AlarmRequest parsed;
@@ -90,7 +90,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         }
         catch (InvalidProtocolBufferException)
         {
-            refusal = Refusal.NotAMessage;
+            refusal = Refusal.MalformedMessage;
             return this;
         }
 
@@ -104,12 +104,12 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
                 refusal = Activated.Count + Raised.Count < MaxAlarms ? null : s_tooMany;
                 answer = Answer([alarm]);
                 return refusal is not null ? this
-                    : isOfCluster ? this with { Raised = Raised.Add(alarm) }
+                    : isFromCluster ? this with { Raised = Raised.Add(alarm) }
                     : this with { Activated = Activated.Add(alarm) };
             case AlarmRequest.Types.AlarmAction.Deactivate when Activated.Contains(alarm) || Raised.Contains(alarm):
                 // A client can also clear an alarm that the cluster raised. If the cause persists, the cluster raises it again.
                 answer = Answer([alarm]);
-                return new(isOfCluster ? Activated : Activated.Remove(alarm), Raised.Remove(alarm));
+                return new(isFromCluster ? Activated : Activated.Remove(alarm), Raised.Remove(alarm));
             default:
                 return this;
         }

@@ -82,9 +82,9 @@ internal static class Command
     /// Writes the prefix into the <see cref="PrefixBytes"/> reserved in front of the message. The message is copied only if the caller
     /// is a user, whose name needs additional space.
     /// </summary>
-    public static ReadOnlyMemory<byte> Seal(byte[] buffer, CommandKind kind, in Caller caller = default)
+    public static ReadOnlyMemory<byte> AddPrefix(byte[] buffer, CommandKind kind, in Caller caller = default)
     {
-        if (caller.Kind == CallerKind.User) return SealForUser(buffer.AsSpan(PrefixBytes), kind, caller);
+        if (caller.Kind == CallerKind.User) return EncodeWithUser(buffer.AsSpan(PrefixBytes), kind, caller);
         buffer[0] = caller.Kind == CallerKind.Process ? ProcessFormat : AnonymousFormat;
         buffer[1] = (byte)kind;
         return buffer;
@@ -94,7 +94,7 @@ internal static class Command
     {
         var buffer = new byte[PrefixBytes + request.CalculateSize()];
         request.WriteTo(buffer.AsSpan(PrefixBytes));
-        return Seal(buffer, kind, caller);
+        return AddPrefix(buffer, kind, caller);
     }
 
     /// <summary>Whether a query can only be answered by the leader, because no other node knows the remaining time of a lease.</summary>
@@ -103,17 +103,17 @@ internal static class Command
 
     /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
     public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
-        !TryOpen(command, out var kind, out var request) || NeedsSpace(kind, request);
+        !TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);
 
     public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process
         || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
 
-    public static bool TryOpen(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
-        TryOpen(command, out kind, out request, out _);
+    public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
+        TryDecode(command, out kind, out request, out _);
 
     /// <summary>Splits a command into its parts. Returns false if the prefix is malformed or has an unknown format.</summary>
-    public static bool TryOpen(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
+    public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
     {
         (kind, request, caller) = (default, default, default);
         if (command.Length < PrefixBytes) return false;
@@ -145,7 +145,7 @@ internal static class Command
     }
 
     /// <remarks>The kind byte is followed by the name's length (4 bytes), the credential revision (8 bytes) and the name.</remarks>
-    private static byte[] SealForUser(ReadOnlySpan<byte> message, CommandKind kind, in Caller caller)
+    private static byte[] EncodeWithUser(ReadOnlySpan<byte> message, CommandKind kind, in Caller caller)
     {
         var nameBytes = Encoding.UTF8.GetByteCount(caller.User!);
         var command = new byte[PrefixBytes + UserHeaderBytes + nameBytes + message.Length];

@@ -20,7 +20,7 @@ internal static class ContentDigest
     private const int MinBytes = 100;
 
     /// <summary>Returns a digest of everything in <paramref name="view"/>, in hexadecimal.</summary>
-    public static string Of(KeyValueView view)
+    public static string Compute(KeyValueView view)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         Add(hash, view.Revision);
@@ -45,7 +45,7 @@ internal static class ContentDigest
     /// <summary>
     /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
-    public static uint Of(KeyIndexRoot index, long revision, long compacted)
+    public static uint Compute(KeyIndexRoot index, long revision, long compacted)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var slot in index.All())

@@ -33,7 +33,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
     {
         _hash.AppendData(view.Auth.Encode());
         var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset());
-        return view.IsCompactedFurther ? null : hash;
+        return view.WasCompactedSince ? null : hash;
     }
 
     public void Dispose()

@@ -52,7 +52,7 @@ internal interface IStateMachine
     /// <summary>
     /// Returns the revision to compact in order to stay within the quota, or 0 if a compaction is unnecessary or would not help.
     /// </summary>
-    long FindSurplus() => 0;
+    long FindQuotaCompaction() => 0;
 
     /// <summary>Whether compacted versions are still in memory. They are freed incrementally, once no snapshot needs them.</summary>
     bool IsFreeing => false;
@@ -93,7 +93,7 @@ internal interface IStateCapture : IDisposable
 {
     /// <summary>Writes the next part of the state, which can slightly exceed <paramref name="budgetBytes"/>.</summary>
     /// <returns>Whether there is more to write.</returns>
-    bool WriteSome(ISnapshotSink sink, long budgetBytes);
+    bool WriteNext(ISnapshotSink sink, long budgetBytes);
 }
 
 internal interface IStateRestore

@@ -34,7 +34,7 @@ internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<by
     public readonly bool IsBeyond(ReadOnlySpan<byte> key) => !IsOpen && key.SequenceCompareTo(RangeEnd.Span) >= 0;
 
     /// <summary>Reads the first two fields of RangeRequest and DeleteRangeRequest.</summary>
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {

@@ -13,7 +13,7 @@ internal sealed class KeySpans
     /// Creates a set from intervals. An interval whose end is not greater than its start adds no keys. This applies to open intervals too,
     /// because their end is a zero byte.
     /// </summary>
-    public static KeySpans Of(IEnumerable<KeyInterval> intervals)
+    public static KeySpans Create(IEnumerable<KeyInterval> intervals)
     {
         var spans = new List<Span>();
         foreach (var interval in intervals)
@@ -26,10 +26,10 @@ internal sealed class KeySpans
         }
 
         spans.Sort((left, right) => Compare(left.Start, right.Start));
-        return Joined(spans);
+        return MergeOverlapping(spans);
     }
 
-    public bool Contain(ReadOnlySpan<byte> key)
+    public bool Contains(ReadOnlySpan<byte> key)
     {
         var low = 0;
         var high = _spans.Count - 1;
@@ -69,10 +69,10 @@ internal sealed class KeySpans
 
         merged.AddRange(_spans[left..]);
         merged.AddRange(other._spans[right..]);
-        return Joined(merged);
+        return MergeOverlapping(merged);
     }
 
-    private static KeySpans Joined(List<Span> ordered)
+    private static KeySpans MergeOverlapping(List<Span> ordered)
     {
         var last = -1;
         for (var i = 0; i < ordered.Count; i++)

@@ -7,9 +7,9 @@ internal sealed partial class KeyValueStore
 
     public AlarmSet Alarms => _alarms;
 
-    private CommandResult ChangeAlarms(ReadOnlyMemory<byte> request, bool isOfCluster)
+    private CommandResult ChangeAlarms(ReadOnlyMemory<byte> request, bool isFromCluster)
     {
-        _alarms = _alarms.Apply(request, isOfCluster, out var answer, out var refusal);
+        _alarms = _alarms.Apply(request, isFromCluster, out var answer, out var refusal);
         _view = null;
         return refusal?.At(_revision) ?? Answer(answer);
     }

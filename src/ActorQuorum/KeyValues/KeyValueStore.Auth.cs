@@ -25,7 +25,7 @@ internal sealed partial class KeyValueStore
         }
         catch (InvalidProtocolBufferException)
         {
-            return Refusal.NotAMessage.At(_revision);
+            return Refusal.MalformedMessage.At(_revision);
         }
 
         var next = _auth.Apply(change, out var refusal);

@@ -28,7 +28,7 @@ internal sealed partial class KeyValueStore
                 if (!_index.History.Close(DeletesPerStep)) return null;
                 keys.Dispose();
                 _deletion = null;
-                Advance();
+                AdvanceRevision();
                 return Complete(answer);
             }
 
@@ -54,7 +54,7 @@ internal sealed partial class KeyValueStore
         }
 
         foreach (var key in keys) _index.Delete(key, _revision + 1);
-        if (count > 0) Advance();
+        if (count > 0) AdvanceRevision();
         return Complete(answer);
     }
 
@@ -69,15 +69,15 @@ internal sealed partial class KeyValueStore
     /// <summary>Lazily enumerates the keys of a range, in batches.</summary>
     private static IEnumerable<byte[]> FindKeys(KeyIndexRoot index, KeyInterval interval)
     {
-        var next = FindFirst(index, interval);
-        while (next.Count > 0)
+        var batch = FindBatch(index, interval);
+        while (batch.Count > 0)
         {
-            foreach (var key in next) yield return key;
-            next = FindFirst(index, new KeyInterval((byte[])[.. next[^1], 0], interval.RangeEnd));
+            foreach (var key in batch) yield return key;
+            batch = FindBatch(index, new KeyInterval((byte[])[.. batch[^1], 0], interval.RangeEnd));
         }
     }
 
-    private static List<byte[]> FindFirst(KeyIndexRoot index, KeyInterval interval)
+    private static List<byte[]> FindBatch(KeyIndexRoot index, KeyInterval interval)
     {
         var keys = new List<byte[]>(DeletesPerStep);
         foreach (var slot in index.Scan(interval))

@@ -44,7 +44,7 @@ internal sealed partial class KeyValueStore
         _index.Leases = _index.Leases.With(id, ttl);
         _leaseChanges.Add(new(LeaseChangeKind.Granted, id, ttl));
         _view = null;
-        return Answer(LeaseAnswers.Of(id, ttl));
+        return Answer(LeaseAnswers.Encode(id, ttl));
     }
 
     private CommandResult? Revoke(ReadOnlyMemory<byte> request)
@@ -58,23 +58,23 @@ internal sealed partial class KeyValueStore
     /// <summary>Removes expired leases and deletes their keys in a single revision. Leases that no longer exist are ignored.</summary>
     private CommandResult? Expire(ReadOnlyMemory<byte> request)
     {
-        if (!LeaseRequests.TryReadExpired(request, out var ids)) return Refusal.NotAMessage.At(_revision);
-        var (left, expired, keys) = (_index.Leases, new List<Lease>(), 0);
+        if (!LeaseRequests.TryReadExpired(request, out var ids)) return Refusal.MalformedMessage.At(_revision);
+        var (remaining, expired, keys) = (_index.Leases, new List<Lease>(), 0);
         foreach (var id in ids)
         {
-            if (left.Find(id) is not { } lease) continue;
+            if (remaining.Find(id) is not { } lease) continue;
             if (keys > 0 && keys + lease.Keys.Count > KeysPerExpiry)
             {
                 _leaseChanges.Add(new(LeaseChangeKind.Postponed, id, lease.TtlSeconds));
                 continue;
             }
 
-            left = left.Without(id);
+            remaining = remaining.Without(id);
             expired.Add(lease);
             keys += lease.Keys.Count;
             _leaseChanges.Add(new(LeaseChangeKind.Removed, id, lease.TtlSeconds));
         }
 
-        return Delete(expired.SelectMany(lease => lease.Keys), keys, default, left);
+        return Delete(expired.SelectMany(lease => lease.Keys), keys, default, remaining);
     }
 }

@@ -13,7 +13,7 @@ internal sealed partial class KeyValueStore
     public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor)
     {
         processor = null;
-        if (!Command.TryOpen(command, out var kind, out var request) || kind != CommandKind.Process) return null;
+        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);
         processor = fields.Name;
         return null;
@@ -23,8 +23,8 @@ internal sealed partial class KeyValueStore
     {
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
         var run = new ProcessorRun(_index, _revision, _processors);
-        var refusalOnTheWay = run.Execute(fields, index);
-        if (run.HasChanged) Advance();
-        return refusalOnTheWay?.At(_revision) ?? Answer(run.Result);
+        var executionRefusal = run.Execute(fields, index);
+        if (run.HasChanged) AdvanceRevision();
+        return executionRefusal?.At(_revision) ?? Answer(run.Result);
     }
 }

@@ -9,32 +9,32 @@ internal sealed partial class KeyValueStore
     private const int LeaseBytes = 250;
 
     /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
-    private const int MinGain = 32;
+    private const int MinGainDivisor = 32;
 
     /// <summary>The size limit of the state. Above three quarters of it, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
-    public long SizeBytes => _index.Sizes.HeldBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes;
+    public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes;
 
-    private long CrowdedBytes => QuotaBytes - (QuotaBytes / 4);
+    private long HighWaterBytes => QuotaBytes - (QuotaBytes / 4);
 
-    private bool IsCrowded => SizeBytes > CrowdedBytes;
+    private bool IsNearQuota => SizeBytes > HighWaterBytes;
 
-    public long FindSurplus()
+    public long FindQuotaCompaction()
     {
         // Do not start another compaction while the previous one is still freeing memory.
-        if (!IsCrowded || _hasToDrop || _index.Sizes.HeldBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGain) return 0;
+        if (!IsNearQuota || _hasVersionsToDrop || _index.Sizes.TotalBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGainDivisor) return 0;
 
         // Puts are refused once the quota is reached, so in that case keep no history at all.
-        var keptBytes = SizeBytes >= QuotaBytes ? 0 : Math.Max(0, CrowdedBytes - _index.Sizes.LatestBytes) / 2;
-        var revision = _index.History.FindLatest(keptBytes);
+        var keptBytes = SizeBytes >= QuotaBytes ? 0 : Math.Max(0, HighWaterBytes - _index.Sizes.LatestBytes) / 2;
+        var revision = _index.History.FindOldestWithin(keptBytes);
         return revision > _compacted.Value ? revision : 0;
     }
 
-    public bool IsFreeing => _hasToDrop;
+    public bool IsFreeing => _hasVersionsToDrop;
 
     public void FreeMemory()
     {
-        if (_deletion is null) Drop(DropsAtOnce);
+        if (_deletion is null) Drop(DropsPerBatch);
     }
 }

@@ -19,7 +19,7 @@ namespace ActorQuorum.KeyValues;
 internal sealed partial class KeyValueStore : IStateMachine
 {
     // A batch takes milliseconds, even if every version also removes a key from the index. One batch is enough for most compactions.
-    private const int DropsAtOnce = 8 << 10;
+    private const int DropsPerBatch = 8 << 10;
 
     // A step takes microseconds. Each command also drops two versions for every version it writes, so cleanup always catches up.
     private const int DropsPerStep = 16;
@@ -30,7 +30,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     private CompactedRevision _compacted = new();
     private int _captures;
     private long _revision = 1;
-    private bool _hasToDrop;
+    private bool _hasVersionsToDrop;
     private KeyValueView? _view;
 
     /// <summary>The memory budget for the current command's response. Null if no caller is waiting for the response.</summary>
@@ -79,22 +79,22 @@ internal sealed partial class KeyValueStore : IStateMachine
     /// <summary>
     /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
     /// </summary>
-    internal void Become(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms)
+    internal void ReplaceState(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms)
     {
         (_auth, _alarms) = (auth, alarms);
         (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
         _compacted.Raise(compacted);
-        _hasToDrop = true;
+        _hasVersionsToDrop = true;
         _areLeasesReplaced = true;
         _view = null;
         _deletion = null;
-        Watches.Follow(index.History, _compacted);
+        Watches.ReplaceSource(index.History, _compacted);
     }
 
     public void Announce() => Watches.Announce();
 
     /// <summary>The current index, including versions that will be dropped. It changes with the next command.</summary>
-    internal KeyIndexRoot Held => _index.Current;
+    internal KeyIndexRoot CurrentIndex => _index.Current;
 
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
@@ -107,7 +107,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     {
         _answerMemory = isAwaited ? _memory : null;
         _txnBranch = null;
-        if (!Command.TryOpen(command, out var kind, out var request, out var caller))
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller))
         {
             return Refusal.UnknownCommand.At(_revision);
         }
@@ -122,7 +122,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             return restriction.At(_revision);
         }
 
-        var written = _index.Written;
+        var written = _index.VersionsWritten;
         var result = kind switch
         {
             CommandKind.Put => Put(request),
@@ -134,11 +134,11 @@ internal sealed partial class KeyValueStore : IStateMachine
             CommandKind.LeaseRevoke => Revoke(request),
             CommandKind.LeasesExpired => Expire(request),
             CommandKind.Auth => ChangeAuth(request),
-            CommandKind.Alarm => ChangeAlarms(request, isOfCluster: false),
-            CommandKind.ClusterAlarm => ChangeAlarms(request, isOfCluster: true),
+            CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
+            CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
             _ => Refusal.UnknownCommand.At(_revision),
         };
-        if (result is not null) Drop(DropsPerStep + (2 * (_index.Written - written)));
+        if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
         return result;
     }
 
@@ -159,7 +159,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             return Refusal.NoSuchKey.At(_revision);
         }
 
-        Advance();
+        AdvanceRevision();
         return ToResult(answer);
     }
 
@@ -177,7 +177,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             return Delete(keys, count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
         }
 
-        return KeyValueEdits.FindDeleted(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
+        return KeyValueEdits.FindKeysToDelete(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
             ? Delete(deleted.Select(slot => slot.Key), deleted.Count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
     }
@@ -189,12 +189,12 @@ internal sealed partial class KeyValueStore : IStateMachine
             return refusal.At(_revision);
         }
 
-        if (TxnPath.Choose(txn, _index.Current, _revision, _compacted.Value, out var path) is { } refusalOnPath)
+        if (TxnPath.Choose(txn, _index.Current, _revision, _compacted.Value, out var path) is { } pathRefusal)
         {
-            return refusalOnPath.At(_revision);
+            return pathRefusal.At(_revision);
         }
 
-        if (txn.Branch(path.IsSuccess) is [{ Kind: TxnOperationKind.DeleteRange, WantsKeys: false } deletion])
+        if (txn.Branch(path.IsSuccess) is [{ Kind: TxnOperationKind.DeleteRange, ReturnsKeys: false } deletion])
         {
             _txnBranch = path.IsSuccess;
             return DeleteRange(deletion.Request);
@@ -215,7 +215,7 @@ internal sealed partial class KeyValueStore : IStateMachine
 
         if (run.HasChanged)
         {
-            Advance();
+            AdvanceRevision();
         }
 
         return ToResult(answer.Encode(_answerMemory));
@@ -234,9 +234,9 @@ internal sealed partial class KeyValueStore : IStateMachine
         }
 
         _compacted.Raise(fields.Revision);
-        _hasToDrop = true;
+        _hasVersionsToDrop = true;
         _view = null;
-        Drop(DropsAtOnce);
+        Drop(DropsPerBatch);
         return Answer(ReadOnlyMemory<byte>.Empty);
     }
 
@@ -244,19 +244,19 @@ internal sealed partial class KeyValueStore : IStateMachine
     private void Drop(long limit)
     {
         // A snapshot may still need the versions. A later call drops them.
-        if (!_hasToDrop || Volatile.Read(ref _captures) > 0)
+        if (!_hasVersionsToDrop || Volatile.Read(ref _captures) > 0)
         {
             return;
         }
 
         // Watches often lag by a few revisions. Keep the versions that they still need, unless memory is low.
-        var oldest = IsCrowded ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
+        var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
         var dropped = _index.Drop(oldest, limit);
 
         // Also free the values replaced at the compacted revision itself. Otherwise a large delete would free nothing until the next
         // compaction, and puts could be refused until then.
-        if (dropped < limit && IsCrowded) dropped += _index.DropBeforeOldest(limit - dropped);
-        _hasToDrop = dropped == limit || oldest < _compacted.Value;
+        if (dropped < limit && IsNearQuota) dropped += _index.DropBeforeOldest(limit - dropped);
+        _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
 
         // The cached view would keep the removed versions alive.
         if (dropped > 0)
@@ -265,7 +265,7 @@ internal sealed partial class KeyValueStore : IStateMachine
         }
     }
 
-    private void Advance()
+    private void AdvanceRevision()
     {
         _revision++;
         _index.History.Close();

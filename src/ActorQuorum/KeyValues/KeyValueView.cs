@@ -20,7 +20,7 @@ internal sealed class KeyValueView(
     public long Compacted { get; } = compacted.Value;
 
     /// <summary>Whether the store has been compacted since the view was created. If so, old versions may be missing.</summary>
-    public bool IsCompactedFurther => compacted.Value != Compacted;
+    public bool WasCompactedSince => compacted.Value != Compacted;
 
     public KeyIndexRoot Index { get; } = index;
 
@@ -33,7 +33,7 @@ internal sealed class KeyValueView(
 
     public CommandResult Query(ReadOnlyMemory<byte> query)
     {
-        if (!Command.TryOpen(query, out var kind, out var request, out var caller))
+        if (!Command.TryDecode(query, out var kind, out var request, out var caller))
         {
             return Refusal.UnknownCommand.At(Revision);
         }
@@ -52,8 +52,8 @@ internal sealed class KeyValueView(
         {
             CommandKind.Range => Range(request),
             CommandKind.Txn => Txn(request),
-            CommandKind.LeaseKeys => KeysOfLease(request),
-            CommandKind.Leases => Answer(LeaseAnswers.All(Index.Leases)),
+            CommandKind.LeaseKeys => GetLeaseKeys(request),
+            CommandKind.Leases => Answer(LeaseAnswers.EncodeIds(Index.Leases)),
             CommandKind.LeaseAccess => Answer(default),
             CommandKind.Alarm => ListAlarms(request),
             CommandKind.HashKV => Hash(request),
@@ -73,16 +73,16 @@ internal sealed class KeyValueView(
             return Refusal.FutureRevision.At(Revision);
         }
 
-        var at = fields.Revision <= 0 || fields.Revision == Revision ? KeyIndexRoot.Newest : fields.Revision;
-        if (at < compacted.Value)
+        var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? KeyIndexRoot.Newest : fields.Revision;
+        if (readRevision < compacted.Value)
         {
             return Refusal.Compacted.At(Revision);
         }
 
-        var result = RangeAnswer.Of(Index, fields, at, answerLimitBytes, memory);
+        var result = RangeAnswer.Encode(Index, fields, readRevision, answerLimitBytes, memory);
 
         // Check again, because a compaction during the read may have dropped versions.
-        return at < compacted.Value ? Refusal.Compacted.At(Revision)
+        return readRevision < compacted.Value ? Refusal.Compacted.At(Revision)
             : result is { } answer ? ToResult(answer)
             : Refusal.AnswerTooLarge.At(Revision);
     }
@@ -94,14 +94,14 @@ internal sealed class KeyValueView(
             return refusal.At(Revision);
         }
 
-        if (!txn.WritesNothing)
+        if (!txn.IsReadOnly)
         {
             return Refusal.UnknownCommand.At(Revision);
         }
 
-        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, out var path) is { } refusalOnPath)
+        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, out var path) is { } pathRefusal)
         {
-            return refusalOnPath.At(Revision);
+            return pathRefusal.At(Revision);
         }
 
         using var run = new TxnRun(Index, Revision, answerLimitBytes, memory);
@@ -114,7 +114,7 @@ internal sealed class KeyValueView(
     }
 
     private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
-        !ReferenceEquals(Alarms.Apply(request, isOfCluster: false, out var answer, out var refusal), Alarms)
+        !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var answer, out var refusal), Alarms)
             ? Refusal.UnknownCommand.At(Revision)
             : refusal?.At(Revision) ?? Answer(answer);
 
@@ -126,29 +126,29 @@ internal sealed class KeyValueView(
             return refusal.At(Revision);
         }
 
-        var at = fields.Revision <= 0 ? Revision : fields.Revision;
-        if (at > Revision)
+        var readRevision = fields.Revision <= 0 ? Revision : fields.Revision;
+        if (readRevision > Revision)
         {
             return Refusal.FutureRevision.At(Revision);
         }
 
-        while (compacted.Value is var oldest && at >= oldest)
+        while (compacted.Value is var oldest && readRevision >= oldest)
         {
-            var hash = ContentDigest.Of(Index, at, oldest);
+            var hash = ContentDigest.Compute(Index, readRevision, oldest);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
             if (compacted.Value == oldest)
             {
-                return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = at }.ToByteArray());
+                return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = readRevision }.ToByteArray());
             }
         }
 
         return Refusal.Compacted.At(Revision);
     }
 
-    private CommandResult KeysOfLease(ReadOnlyMemory<byte> request) =>
+    private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
-        : Index.Leases.Find(fields.Id) is { } lease ? Answer(LeaseAnswers.KeysOf(lease))
+        : Index.Leases.Find(fields.Id) is { } lease ? Answer(LeaseAnswers.EncodeKeys(lease))
         : Refusal.NoSuchLease.At(Revision);
 
     private CommandResult ToResult(EncodedAnswer answer) => answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemory.At(Revision);

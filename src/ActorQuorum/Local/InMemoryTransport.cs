@@ -73,10 +73,10 @@ internal class InMemoryTransport : Transport
 
         public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
 
-        private bool Notify(IHandleEvent happened)
+        private bool Notify(IHandleEvent handleEvent)
         {
             if (!ReadHandlerSource.Task.IsCompletedSuccessfully) return false;
-            ReadHandlerSource.Task.Result.Notify(happened);
+            ReadHandlerSource.Task.Result.Notify(handleEvent);
             return true;
         }
     }

@@ -23,9 +23,9 @@ public sealed class LocalCluster : IAsyncDisposable
         int nodes = 3, Action<QuorumBuilder>? configure = null, string? dataDirectory = null, ILoggerFactory? loggers = null,
         CancellationToken cancellationToken = default)
     {
-        const int Most = 9;
+        const int MaxNodes = 9;
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, Most);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, MaxNodes);
         Task<QuorumNode>[] starts =
         [
             // The async lambda captures an exception from configure in the task, so that the other nodes are still stopped below.
@@ -53,22 +53,22 @@ public sealed class LocalCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException">All nodes have stopped.</exception>
     public async Task<QuorumNode> LeaderAsync(CancellationToken cancellationToken = default)
     {
-        using var found = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var searches = Nodes.Select(node => LeadsAsync(node, found.Token)).ToList();
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var searches = Nodes.Select(node => WaitForLeadershipAsync(node, cancellation.Token)).ToList();
         try
         {
             while (searches.Count > 0)
             {
-                var ended = await Task.WhenAny(searches).ConfigureAwait(false);
-                if (await ended.ConfigureAwait(false) is { } leader) return leader;
-                searches.Remove(ended);
+                var completed = await Task.WhenAny(searches).ConfigureAwait(false);
+                if (await completed.ConfigureAwait(false) is { } leader) return leader;
+                searches.Remove(completed);
             }
 
             throw new InvalidOperationException("There is no leader, because all nodes have stopped.");
         }
         finally
         {
-            await found.CancelAsync().ConfigureAwait(false);
+            await cancellation.CancelAsync().ConfigureAwait(false);
         }
     }
 
@@ -77,7 +77,7 @@ public sealed class LocalCluster : IAsyncDisposable
     public async ValueTask DisposeAsync() => await Task.WhenAll(Nodes.Select(node => node.StopAsync())).ConfigureAwait(false);
 
     /// <summary>Returns the node once it is the leader, or null if it stops first.</summary>
-    private static async Task<QuorumNode?> LeadsAsync(QuorumNode node, CancellationToken cancellationToken)
+    private static async Task<QuorumNode?> WaitForLeadershipAsync(QuorumNode node, CancellationToken cancellationToken)
     {
         await foreach (var role in node.RoleChanges(cancellationToken).ConfigureAwait(false))
             if (role.IsLeader)

@@ -15,9 +15,9 @@ internal sealed class LockSession : IAsyncDisposable
     private readonly QuorumLockOptions _options;
     private readonly Lock _gate = new();
     private readonly HashSet<ByteString> _keys = [];
-    private readonly HashSet<ByteString> _held = [];
+    private readonly HashSet<ByteString> _heldKeys = [];
     private readonly CancellationTokenSource _stop = new();
-    private Task _cleaning = Task.CompletedTask;
+    private Task _cleanupTask = Task.CompletedTask;
     private bool _isClosed;
 
     private LockSession(QuorumStore store, QuorumLockOptions options, RenewedLease lease) =>
@@ -50,14 +50,14 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate) return _keys.Contains(key);
     }
 
-    public void Hold(ByteString key)
+    public void MarkHeld(ByteString key)
     {
-        lock (_gate) _held.Add(key);
+        lock (_gate) _heldKeys.Add(key);
     }
 
     public bool IsHeld(ByteString key)
     {
-        lock (_gate) return _held.Contains(key);
+        lock (_gate) return _heldKeys.Contains(key);
     }
 
     /// <summary>Stops tracking a key that is known not to exist in the store.</summary>
@@ -104,7 +104,7 @@ internal sealed class LockSession : IAsyncDisposable
     {
         lock (_gate) _isClosed = true;
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _cleaning.ConfigureAwait(false);
+        await _cleanupTask.ConfigureAwait(false);
         await Lease.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -113,17 +113,17 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate)
         {
             Forget(key);
-            if (!_isClosed && _cleaning.IsCompleted) _cleaning = Task.Run(CleanAsync);
+            if (!_isClosed && _cleanupTask.IsCompleted) _cleanupTask = Task.Run(CleanUpAsync);
         }
     }
 
     private void Forget(ByteString key)
     {
         _keys.Remove(key);
-        _held.Remove(key);
+        _heldKeys.Remove(key);
     }
 
-    private async Task CleanAsync()
+    private async Task CleanUpAsync()
     {
         while (Lease.IsValid && !_stop.IsCancellationRequested)
         {

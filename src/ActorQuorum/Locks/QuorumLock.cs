@@ -12,13 +12,13 @@ public sealed class QuorumLock : IAsyncDisposable
     private readonly LockSession _session;
     private readonly ByteString _key;
     private readonly CancellationTokenSource _lost = new();
-    private readonly CancellationTokenRegistration _losing;
+    private readonly CancellationTokenRegistration _lostRegistration;
     private int _isReleased;
 
     internal QuorumLock(LockSession session, string name, ByteString key, long fencingToken)
     {
         (_session, Name, _key, FencingToken) = (session, name, key, fencingToken);
-        _losing = session.Lease.CancelWhenLost(_lost);
+        _lostRegistration = session.Lease.CancelWhenLost(_lost);
     }
 
     /// <summary>The name of the lock.</summary>
@@ -44,7 +44,7 @@ public sealed class QuorumLock : IAsyncDisposable
     /// The cluster did not respond. The lock is released when the cluster is reachable again or when the lease expires.
     /// </exception>
     public Task<bool> ReleaseAsync(CancellationToken cancellationToken = default) => TryBeginRelease()
-        ? EndAsync(cancellationToken)
+        ? ReleaseCoreAsync(cancellationToken)
         : throw new InvalidOperationException(
             $"The lock {Name} was already released. Release it once, or use DisposeAsync, which is idempotent.");
 
@@ -55,7 +55,7 @@ public sealed class QuorumLock : IAsyncDisposable
         if (!TryBeginRelease()) return;
         try
         {
-            await EndAsync(default).ConfigureAwait(false);
+            await ReleaseCoreAsync(default).ConfigureAwait(false);
         }
         catch (QuorumException)
         {
@@ -65,9 +65,9 @@ public sealed class QuorumLock : IAsyncDisposable
 
     private bool TryBeginRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;
 
-    private async Task<bool> EndAsync(CancellationToken cancellationToken)
+    private async Task<bool> ReleaseCoreAsync(CancellationToken cancellationToken)
     {
-        await _losing.DisposeAsync().ConfigureAwait(false);
+        await _lostRegistration.DisposeAsync().ConfigureAwait(false);
         return _session.Lease.IsValid && await _session.DeleteAsync(_key, cancellationToken).ConfigureAwait(false);
     }
 }

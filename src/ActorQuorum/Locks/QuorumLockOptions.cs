@@ -3,10 +3,10 @@ namespace ActorQuorum.Locks;
 /// <summary>Options for <see cref="QuorumLocks"/>.</summary>
 public sealed record QuorumLockOptions
 {
-    private const int HolderLimit = 256;
+    private const int MaxHolderLength = 256;
 
-    private static readonly TimeSpan s_min = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
+    private static readonly TimeSpan s_minTimeToLive = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_maxTimeToLive = TimeSpan.FromDays(1);
 
     /// <summary>
     /// How long locks remain held after their process crashes or loses its connection to the cluster. The default is 10 seconds.
@@ -15,7 +15,7 @@ public sealed record QuorumLockOptions
     public TimeSpan TimeToLive
     {
         get;
-        init => field = value >= s_min && value <= s_max
+        init => field = value >= s_minTimeToLive && value <= s_maxTimeToLive
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "The time to live of locks must be between 2 seconds and 1 day.");
     } = TimeSpan.FromSeconds(10);
@@ -27,10 +27,10 @@ public sealed record QuorumLockOptions
     public string Holder
     {
         get;
-        init => field = value.Length <= HolderLimit
+        init => field = value.Length <= MaxHolderLength
             ? value
             : throw new ArgumentException(
-                $"The holder name is limited to {HolderLimit} characters, but this one has {value.Length}.", nameof(value));
+                $"The holder name is limited to {MaxHolderLength} characters, but this one has {value.Length}.", nameof(value));
     } = $"{Environment.MachineName}, process {Environment.ProcessId}";
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;

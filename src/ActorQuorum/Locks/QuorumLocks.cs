@@ -30,10 +30,10 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     private bool _isDisposed;
     private long _lastNumber;
 
-    private enum Turn
+    private enum WaitResult
     {
-        Came,
-        TooLate,
+        Acquired,
+        TimedOut,
 
         /// <summary>The candidate's key was deleted, or its lease was lost.</summary>
         Lost,
@@ -93,7 +93,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         if (found.Kvs is not [var first]) return null;
         Task<LockSession>? session;
         lock (_gate) session = _session;
-        if (session is { IsCompletedSuccessfully: true, Result: var own } && own.Lease.Id == first.Lease && !own.IsHeld(first.Key))
+        if (session is { IsCompletedSuccessfully: true, Result: var current } && current.Lease.Id == first.Lease && !current.IsHeld(first.Key))
             return null;
         return await _store.Leases.GetAsync(first.Lease, cancellationToken).ConfigureAwait(false);
     }
@@ -135,21 +135,21 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         {
             cancellationToken.ThrowIfCancellationRequested();
             var session = await GetSessionAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-            var key = Candidate.KeyOf(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
+            var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
             if (!session.TryAdd(key)) continue;
             if (await JoinAsync(session, bytes, key, cancellationToken).ConfigureAwait(false) is not { } joined) continue;
-            var left = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
-            var turn = joined.IsFirst ? Turn.Came : left == Timeout.InfiniteTimeSpan || left > TimeSpan.Zero
-                ? await WaitAsync(session, joined, left, cancellationToken).ConfigureAwait(false)
-                : Turn.TooLate;
-            if (turn == Turn.Came && session.Lease.IsValid)
+            var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
+            var result = joined.IsFirst ? WaitResult.Acquired : remaining == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
+                ? await WaitAsync(session, joined, remaining, cancellationToken).ConfigureAwait(false)
+                : WaitResult.TimedOut;
+            if (result == WaitResult.Acquired && session.Lease.IsValid)
             {
-                session.Hold(key);
+                session.MarkHeld(key);
                 return new(session, name, key, joined.Candidate.CreateRevision);
             }
 
             await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).ConfigureAwait(false);
-            if (turn == Turn.TooLate) return null;
+            if (result == WaitResult.TimedOut) return null;
         }
     }
 
@@ -183,26 +183,26 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    private async Task<Turn> WaitAsync(LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<WaitResult> WaitAsync(LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var stop = new CancellationTokenSource(limit, _options.Time);
-        await using var cancelled = cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
-        await using var losing = session.Lease.CancelWhenLost(stop);
+        await using var cancelRegistration = cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
+        await using var lostRegistration = session.Lease.CancelWhenLost(stop);
         while (true)
         {
             try
             {
-                return await _queue.WaitAsync(joined, stop.Token).ConfigureAwait(false) is null ? Turn.Lost : Turn.Came;
+                return await _queue.WaitAsync(joined, stop.Token).ConfigureAwait(false) is null ? WaitResult.Lost : WaitResult.Acquired;
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
-                return session.Lease.IsValid ? Turn.TooLate : Turn.Lost;
+                return session.Lease.IsValid ? WaitResult.TimedOut : WaitResult.Lost;
             }
             catch (QuorumException e)
                 when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded)
             {
                 // The candidate keeps its position as long as the lease is alive, so retry.
-                joined = joined with { Place = null };
+                joined = joined with { Position = null };
                 await Task.Delay(s_retryPause, _options.Time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch

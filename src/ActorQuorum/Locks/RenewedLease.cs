@@ -15,7 +15,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private const double LostAfter = 0.9;
 
     // Other processes observe renewals to find out whether a lock holder is alive, so renew frequently even if the TTL is long.
-    private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_maxRenewInterval = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_revokeTimeout = TimeSpan.FromSeconds(2);
@@ -27,7 +27,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
-    private readonly Task _renewing;
+    private readonly Task _renewalTask;
     private long _sentAt;
     private bool _isLost;
 
@@ -36,7 +36,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
         (_atRisk, _lost) = (new(Timeout.InfiniteTimeSpan, time), new(Timeout.InfiniteTimeSpan, time));
         SetTimers();
-        _renewing = RenewAsync();
+        _renewalTask = RenewAsync();
     }
 
     public long Id { get; }
@@ -49,7 +49,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         get
         {
-            lock (_gate) return !(_isLost |= _lost.IsCancellationRequested || RemainingOf(LostAfter) == TimeSpan.Zero);
+            lock (_gate) return !(_isLost |= _lost.IsCancellationRequested || GetTimeUntil(LostAfter) == TimeSpan.Zero);
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <summary>Why the last keep-alive failed.</summary>
     public string Reason { get; private set; } = "no answer to keep-alives";
 
-    private TimeSpan RenewPause => _timeToLive * RenewAfter is var pause && pause < s_maxPause ? pause : s_maxPause;
+    private TimeSpan RenewInterval => _timeToLive * RenewAfter is var pause && pause < s_maxRenewInterval ? pause : s_maxRenewInterval;
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<RenewedLease> GrantAsync(QuorumLeases leases, TimeSpan timeToLive, TimeProvider time)
@@ -100,7 +100,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         var isValid = IsValid;
         await _lost.CancelAsync().ConfigureAwait(false);
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _renewing.ConfigureAwait(false);
+        await _renewalTask.ConfigureAwait(false);
         if (!isValid) return;
         try
         {
@@ -115,7 +115,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private async Task RenewAsync()
     {
-        var pause = RenewPause;
+        var pause = RenewInterval;
         while (true)
         {
             await Task.Delay(pause, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -134,7 +134,7 @@ internal sealed class RenewedLease : IAsyncDisposable
                 }
 
                 if (!TryRenew(sentAt)) return;
-                pause = RenewPause;
+                pause = RenewInterval;
             }
             catch (QuorumException e)
             {
@@ -162,11 +162,11 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private void SetTimers()
     {
-        _atRisk.CancelAfter(RemainingOf(AtRiskAfter));
-        _lost.CancelAfter(RemainingOf(LostAfter));
+        _atRisk.CancelAfter(GetTimeUntil(AtRiskAfter));
+        _lost.CancelAfter(GetTimeUntil(LostAfter));
     }
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
-    private TimeSpan RemainingOf(double part) =>
-        (_timeToLive * part) - _time.GetElapsedTime(_sentAt) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+    private TimeSpan GetTimeUntil(double ttlFraction) =>
+        (_timeToLive * ttlFraction) - _time.GetElapsedTime(_sentAt) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero;
 }

@@ -12,7 +12,7 @@ internal sealed class GroupLogState
     private readonly List<LogPosition> _terms = [];
 
     /// <summary>True while the base is known only from the start of a segment, and no snapshot record has confirmed it.</summary>
-    private bool _isUnseen;
+    private bool _isBaseProvisional;
 
     /// <summary>The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</summary>
     public LogPosition Base { get; private set; }
@@ -32,7 +32,7 @@ internal sealed class GroupLogState
 
     public GroupLogState Clone()
     {
-        var clone = new GroupLogState { Base = Base, LastIndex = LastIndex, State = State, _isUnseen = _isUnseen };
+        var clone = new GroupLogState { Base = Base, LastIndex = LastIndex, State = State, _isBaseProvisional = _isBaseProvisional };
         clone._terms.AddRange(_terms);
         return clone;
     }
@@ -46,7 +46,7 @@ internal sealed class GroupLogState
         return at < 0 ? Base.Term : _terms[at].Term;
     }
 
-    public string? Take(HardState state)
+    public string? Apply(HardState state)
     {
         if (state.Term < StateTerm)
             return $"the term falls from {StateTerm} to {state.Term}";
@@ -54,7 +54,7 @@ internal sealed class GroupLogState
         return null;
     }
 
-    public string? Take(Entry entry)
+    public string? Apply(Entry entry)
     {
         if (entry.Index != LastIndex + 1)
             return $"entry {entry.Index} was written after entry {LastIndex}";
@@ -75,7 +75,7 @@ internal sealed class GroupLogState
             return $"a truncation from entry {fromIndex} on, but the last entry is {LastIndex}";
         if (fromIndex <= Base.Index)
         {
-            if (!_isUnseen)
+            if (!_isBaseProvisional)
                 return $"a truncation from entry {fromIndex} on, but a snapshot has replaced the entries up to {Base.Index}";
 
             // The truncation reaches back into deleted segments. A later snapshot record establishes the real base.
@@ -93,14 +93,14 @@ internal sealed class GroupLogState
     {
         if (position.Index < Base.Index || position.Index > LastIndex)
             return $"a base at entry {position.Index}, but the log has the entries {Base.Index + 1} to {LastIndex}";
-        if (TermAt(position.Index) != position.Term && !MayBe(position))
+        if (TermAt(position.Index) != position.Term && !IsBaseWithUnknownTerm(position))
             return $"a base of term {position.Term} at entry {position.Index}, which has term {TermAt(position.Index)}";
-        int gone = _terms.FindLastIndex(start => start.Index <= position.Index + 1);
-        if (gone > 0)
-            _terms.RemoveRange(0, gone);
+        int removedCount = _terms.FindLastIndex(start => start.Index <= position.Index + 1);
+        if (removedCount > 0)
+            _terms.RemoveRange(0, removedCount);
         if (position.Index == LastIndex)
             _terms.Clear();
-        (Base, _isUnseen) = (position, false);
+        (Base, _isBaseProvisional) = (position, false);
         return null;
     }
 
@@ -119,20 +119,20 @@ internal sealed class GroupLogState
     public void Begin(LogPosition position)
     {
         _terms.Clear();
-        (Base, LastIndex, _isUnseen) = (position, position.Index, false);
+        (Base, LastIndex, _isBaseProvisional) = (position, position.Index, false);
     }
 
     /// <summary>Starts the log at the position recorded in a segment, because the earlier segments were deleted.</summary>
-    public void BeginUnseen(LogPosition position)
+    public void BeginProvisional(LogPosition position)
     {
         Begin(position);
-        _isUnseen = true;
+        _isBaseProvisional = true;
     }
 
     /// <summary>
     /// Whether the log can end at this position. If its last entry was in a deleted segment, the term is unknown and not compared.
     /// </summary>
-    public bool CanEndAt(LogPosition position) => Last == position || (LastIndex == position.Index && MayBe(position));
+    public bool CanEndAt(LogPosition position) => Last == position || (LastIndex == position.Index && IsBaseWithUnknownTerm(position));
 
-    private bool MayBe(LogPosition position) => _isUnseen && Base.Term == 0 && position.Index == Base.Index;
+    private bool IsBaseWithUnknownTerm(LogPosition position) => _isBaseProvisional && Base.Term == 0 && position.Index == Base.Index;
 }

@@ -4,13 +4,13 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Log;
 
 /// <summary>Rebuilds the log and state of one group from its records.</summary>
-/// <param name="mayBegin">
+/// <param name="isPrefixDeleted">
 /// Whether earlier segments were deleted. If so, the log starts at the position recorded in the first remaining segment.
 /// </param>
-internal sealed class GroupReplay(bool mayBegin)
+internal sealed class GroupReplay(bool isPrefixDeleted)
 {
     private readonly List<Entry> _entries = [];
-    private bool _mayBegin = mayBegin;
+    private bool _needsStartPosition = isPrefixDeleted;
 
     /// <summary>The end of the log after the applied records.</summary>
     public GroupLogState Tail { get; } = new();
@@ -20,7 +20,7 @@ internal sealed class GroupReplay(bool mayBegin)
     /// <summary>Applies a record whose checksum has been verified. Returns an error message, or null on success.</summary>
     public string? Apply(Record record) => record.Kind switch
     {
-        RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Take(state) : "a state record is malformed",
+        RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Apply(state) : "a state record is malformed",
         RecordKind.Entry => RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
         RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
             ? Apply(kind, position)
@@ -30,17 +30,17 @@ internal sealed class GroupReplay(bool mayBegin)
 
     private string? Apply(Entry entry)
     {
-        _mayBegin = false;
-        if (Tail.Take(entry) is { } wrong)
-            return wrong;
+        _needsStartPosition = false;
+        if (Tail.Apply(entry) is { } error)
+            return error;
         _entries.Add(entry);
         return null;
     }
 
     private string? Truncate(long from)
     {
-        if (Tail.Truncate(from) is { } wrong)
-            return wrong;
+        if (Tail.Truncate(from) is { } error)
+            return error;
         CollectionsMarshal.SetCount(_entries, (int)(from - 1 - Tail.Base.Index));
         return null;
     }
@@ -61,9 +61,9 @@ internal sealed class GroupReplay(bool mayBegin)
 
     private string? Begin(LogPosition position)
     {
-        if (_mayBegin)
-            Tail.BeginUnseen(position);
-        _mayBegin = false;
+        if (_needsStartPosition)
+            Tail.BeginProvisional(position);
+        _needsStartPosition = false;
         return Tail.CanEndAt(position)
             ? null
             : $"according to the segment, the log ended at entry {position.Index} of term {position.Term}, "
@@ -75,10 +75,10 @@ internal sealed class GroupReplay(bool mayBegin)
         // Ignore the record of an older snapshot whose position lies before the first remaining segment.
         if (position.Index < Tail.Base.Index)
             return null;
-        int gone = (int)(position.Index - Tail.Base.Index);
-        if (Tail.Compact(position) is { } wrong)
-            return wrong;
-        _entries.RemoveRange(0, gone);
+        int removedCount = (int)(position.Index - Tail.Base.Index);
+        if (Tail.Compact(position) is { } error)
+            return error;
+        _entries.RemoveRange(0, removedCount);
         return null;
     }
 }

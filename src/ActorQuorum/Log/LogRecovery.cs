@@ -41,8 +41,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         long? previousBytes = _firstSegment == 1 ? 0 : null;
         foreach (long segment in segments)
         {
-            string path = PathOf(segment);
-            ReadOnlySpan<byte> bytes = ReadWhole(path);
+            string path = GetPath(segment);
+            ReadOnlySpan<byte> bytes = ReadSegment(path);
             CheckHeader(bytes, path, segment, previousBytes);
             previousBytes = bytes.Length;
             Segments.Begin(segment, Tails);
@@ -52,26 +52,26 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             // A segment is flushed completely before the next one is created, so damage here is not a torn write.
             if (damage is not null)
                 throw new StorageDamagedException(path, end, damage);
-            CheckBeginning(path, segment);
+            CheckStartPosition(path, segment);
             Segments.Close(bytes.Length);
         }
 
         throw new InvalidOperationException("Unreachable: the loop returns at the last segment.");
     }
 
-    private string PathOf(long segment) => Path.Combine(directory, SegmentHeader.NameOf(segment));
+    private string GetPath(long segment) => Path.Combine(directory, SegmentHeader.GetFileName(segment));
 
     private List<long> FindSegments()
     {
         var segments = new List<long>();
         foreach (string name in files.List(directory))
         {
-            if (name.EndsWith(SegmentFile.AsideSuffix, StringComparison.Ordinal))
+            if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal))
             {
                 files.Delete(Path.Combine(directory, name));
                 _notes.Add($"Deleted {Path.Combine(directory, name)}, an incomplete file left by a crash.");
             }
-            else if (SegmentHeader.NumberOf(name) is { } number)
+            else if (SegmentHeader.ParseFileName(name) is { } number)
             {
                 segments.Add(number);
             }
@@ -87,7 +87,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         {
             long expected = segments[i - 1] + 1;
             if (segments[i] != expected)
-                throw new StorageDamagedException(PathOf(expected), 0, $"the segment is missing, but {PathOf(segments[i])} exists");
+                throw new StorageDamagedException(GetPath(expected), 0, $"the segment is missing, but {GetPath(segments[i])} exists");
         }
 
         return segments;
@@ -102,12 +102,12 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         return file;
     }
 
-    private ReadOnlySpan<byte> ReadWhole(string path)
+    private ReadOnlySpan<byte> ReadSegment(string path)
     {
         using IFile file = files.Open(path, create: false);
-        const long LargestBytes = WriteAheadLogOptions.LargestSegmentBytes + WriteAheadLogOptions.LargestRecordBytes;
-        if (file.Length > LargestBytes)
-            throw new StorageDamagedException(path, LargestBytes, $"the segment has {file.Length} bytes, more than the limit");
+        const long MaxBytes = WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes;
+        if (file.Length > MaxBytes)
+            throw new StorageDamagedException(path, MaxBytes, $"the segment has {file.Length} bytes, more than the limit");
         int length = (int)file.Length;
         if (_bytes.Length < length)
             _bytes = new byte[length];
@@ -135,7 +135,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         if (previousBytes is { } closedBytes && header.PreviousBytes != closedBytes)
         {
             throw new StorageDamagedException(
-                PathOf(segment - 1), Math.Min(closedBytes, header.PreviousBytes),
+                GetPath(segment - 1), Math.Min(closedBytes, header.PreviousBytes),
                 $"the segment has {closedBytes} bytes, but it had {header.PreviousBytes} bytes when it was closed");
         }
 
@@ -147,51 +147,51 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
     private (int End, string? Damage) Replay(ReadOnlySpan<byte> bytes, string path)
     {
-        int at = SegmentHeader.SizeBytes;
-        while (at < bytes.Length)
+        int offset = SegmentHeader.SizeBytes;
+        while (offset < bytes.Length)
         {
-            if (Record.TryRead(bytes, at, HeaderCrc, out Record record) is { } damage)
-                return (at, damage);
-            Apply(record, path, at);
-            at += record.SizeBytes;
+            if (Record.TryRead(bytes, offset, HeaderCrc, out Record record) is { } damage)
+                return (offset, damage);
+            Apply(record, path, offset);
+            offset += record.SizeBytes;
         }
 
-        return (at, null);
+        return (offset, null);
     }
 
-    private void Apply(Record record, string path, int at)
+    private void Apply(Record record, string path, int offset)
     {
         HasCleanEnd = record.Kind == RecordKind.CleanStop;
-        string? wrong = null;
+        string? error = null;
         switch (record.Kind)
         {
             case RecordKind.Batch or RecordKind.CleanStop:
-                if (SyncMark.TryRead(record.Payload, Segment, at) is { } mark)
+                if (SyncMark.TryRead(record.Payload, Segment, offset) is { } mark)
                     SyncedBytes = Math.Max(SyncedBytes, mark.SyncedOffset);
                 else
-                    wrong = "a mark belongs to another position";
+                    error = "a mark belongs to another position";
                 break;
             case RecordKind.Entry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
                 if (!_groups.TryGetValue(record.Group, out GroupReplay? group))
-                    _groups.Add(record.Group, group = new GroupReplay(mayBegin: Segment == _firstSegment && _firstSegment > 1));
-                wrong = group.Apply(record);
-                if (RecordPayload.IsBeginning(record))
-                    Segments.HasLogStart();
+                    _groups.Add(record.Group, group = new GroupReplay(isPrefixDeleted: Segment == _firstSegment && _firstSegment > 1));
+                error = group.Apply(record);
+                if (RecordPayload.IsStartPosition(record))
+                    Segments.MarkLogStart();
                 break;
             default:
-                throw new NewerFormatException(path, at, $"a record has the unknown kind {(int)record.Kind}");
+                throw new NewerFormatException(path, offset, $"a record has the unknown kind {(int)record.Kind}");
         }
 
-        if (wrong is not null)
-            throw new StorageDamagedException(path, at, wrong);
+        if (error is not null)
+            throw new StorageDamagedException(path, offset, error);
     }
 
     /// <summary>If earlier segments were deleted, checks that the first remaining segment records where the log starts.</summary>
-    private void CheckBeginning(string path, long segment)
+    private void CheckStartPosition(string path, long segment)
     {
         if (segment == _firstSegment && segment > 1 && !Segments.LastHasLogStart)
             throw new StorageDamagedException(
-                path, 0, $"the first segment does not contain the position of the log, and {PathOf(segment - 1)} is missing");
+                path, 0, $"the first segment does not contain the position of the log, and {GetPath(segment - 1)} is missing");
     }
 
     private IFile RecoverLast(ReadOnlySpan<byte> bytes, string path)
@@ -203,18 +203,18 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             if (Math.Max(SyncedBytes, mark) > end)
                 throw new StorageDamagedException(path, end, damage);
             // Preallocated zeros after the last record are not a torn write.
-            int torn = bytes[end..].TrimEnd((byte)0).Length;
-            if (torn > 0)
-                _notes.Add($"Removed an incomplete write of {torn} bytes at {path}:{end} ({damage}).");
+            int tornBytes = bytes[end..].TrimEnd((byte)0).Length;
+            if (tornBytes > 0)
+                _notes.Add($"Removed an incomplete write of {tornBytes} bytes at {path}:{end} ({damage}).");
         }
 
-        CheckBeginning(path, Segment);
+        CheckStartPosition(path, Segment);
 
         // Data that no mark covers may exist only in the page cache, and after a failed flush another flush does not write it. Copying
         // it to a new file makes it durable. This also applies to a clean stop, because flushing that record may have failed.
         if (damage is null && end == SyncedBytes)
             return files.Open(path, create: false);
-        IFile copy = SegmentFile.Place(files, directory, Path.GetFileName(path), bytes[..end]);
+        IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);
         SyncedBytes = end;
         return copy;
     }

@@ -15,9 +15,9 @@ internal sealed class LogSegments(string directory)
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
 
     /// <summary>Notes that the last segment records the position of each group's log.</summary>
-    public void HasLogStart() => _segments[^1].HasLogStart = true;
+    public void MarkLogStart() => _segments[^1].MarkLogStart = true;
 
-    public bool LastHasLogStart => _segments[^1].HasLogStart;
+    public bool LastHasLogStart => _segments[^1].MarkLogStart;
 
     /// <summary>Records the final size of the last segment.</summary>
     public void Close(long sizeBytes)
@@ -30,14 +30,14 @@ internal sealed class LogSegments(string directory)
     /// <param name="tails">The durable end of each group's log.</param>
     public IReadOnlyList<string> TakeUnneeded(IReadOnlyDictionary<int, GroupLogState> tails)
     {
-        int first = _segments.FindLastIndex(segment => segment.HasLogStart
+        int first = _segments.FindLastIndex(segment => segment.MarkLogStart
             && segment.LastIndexes.All(group => group.Value <= tails[group.Key].Base.Index));
         if (first <= 0)
             return [];
         List<Segment> unneeded = _segments[..first];
         _segments.RemoveRange(0, first);
         EarlierBytes -= unneeded.Sum(segment => segment.SizeBytes);
-        return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.NameOf(segment.Number)));
+        return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
     }
 
     private sealed class Segment(long number, Dictionary<int, long> lastIndexes)
@@ -46,7 +46,7 @@ internal sealed class LogSegments(string directory)
 
         public Dictionary<int, long> LastIndexes { get; } = lastIndexes;
 
-        public bool HasLogStart { get; set; }
+        public bool MarkLogStart { get; set; }
 
         public long SizeBytes { get; set; }
     }

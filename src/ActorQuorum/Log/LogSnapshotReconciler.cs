@@ -13,11 +13,11 @@ internal static class LogSnapshotReconciler
     public static DurableState Reconcile(
         RecoveredGroup group, SnapshotFile? snapshot, SnapshotFiles snapshots, ILogStore log, ICollection<string> notes)
     {
-        SnapshotMetadata metadata = snapshot?.Head.Metadata ?? SnapshotMetadata.None;
+        SnapshotMetadata metadata = snapshot?.Header.Metadata ?? SnapshotMetadata.None;
         if (group.Base is { Index: > 0, Term: 0 })
         {
             throw new StorageDamagedException(
-                snapshots.PathOf(group.Base.Index), 0,
+                snapshots.GetPath(group.Base.Index), 0,
                 $"the log's first segments are missing, and no record mentions a snapshot up to entry {group.Base.Index}");
         }
 
@@ -27,9 +27,9 @@ internal static class LogSnapshotReconciler
                 + (snapshot is null
                     ? "no valid snapshot contains the earlier ones"
                     : $"the newest valid snapshot ends with entry {metadata.Index}");
-            throw snapshots.PassedOver is { } damage
-                ? new StorageDamagedException(damage.File, damage.Offset, $"{damage.What}; and {missing}")
-                : new StorageDamagedException(snapshots.PathOf(group.Base.Index), 0, missing);
+            throw snapshots.SkippedDamage is { } damage
+                ? new StorageDamagedException(damage.File, damage.Offset, $"{damage.Problem}; and {missing}")
+                : new StorageDamagedException(snapshots.GetPath(group.Base.Index), 0, missing);
         }
 
         if (metadata.Index <= group.LastIndex && TermAt(group, metadata.Index) == metadata.Term)
@@ -43,13 +43,13 @@ internal static class LogSnapshotReconciler
         // The node crashed while installing a snapshot from the leader. The snapshot is complete and contains only committed entries,
         // so it replaces the log.
         HardState state = group.State.Term >= metadata.Term ? group.State : group.State with { Term = metadata.Term, Vote = MemberId.None };
-        var place = new LogBase(metadata.Index, metadata.Term, IsReset: true);
-        log.Write([new Persist(0, state, 0, [], metadata.Index, 0, 0, []) { Base = place }]);
+        var logBase = new LogBase(metadata.Index, metadata.Term, IsReset: true);
+        log.Write([new PersistRequest(0, state, 0, [], metadata.Index, 0, 0, []) { Base = logBase }]);
         log.Flush();
         notes.Add(
             $"The log ended at entry {group.LastIndex}. It continues after entry {metadata.Index}, "
             + "because a snapshot up to that entry was being installed.");
-        return new DurableState(state, []) { Base = place with { IsReset = false }, Snapshot = metadata };
+        return new DurableState(state, []) { Base = logBase with { IsReset = false }, Snapshot = metadata };
     }
 
     private static long TermAt(RecoveredGroup group, long index) =>

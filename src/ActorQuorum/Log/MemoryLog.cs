@@ -12,13 +12,13 @@ internal sealed class MemoryLog : ILogStore
 
     public long SizeBytes { get; private set; }
 
-    public void Write(IReadOnlyList<Persist> batch)
+    public void Write(IReadOnlyList<PersistRequest> batch)
     {
         ObjectDisposedException.ThrowIf(_closed, this);
-        foreach (Persist persist in batch)
+        foreach (PersistRequest persist in batch)
         {
-            if (persist.Base is { } place)
-                Drop(place);
+            if (persist.Base is { } logBase)
+                Drop(logBase);
             if (persist.TruncateFrom != 0)
                 Truncate(persist.TruncateFrom);
             foreach (Entry entry in persist.Entries)
@@ -31,32 +31,32 @@ internal sealed class MemoryLog : ILogStore
 
     public void Flush() => ObjectDisposedException.ThrowIf(_closed, this);
 
-    public void Mark()
+    public void WriteSyncMark()
     {
     }
 
-    public Action? TakeTrim() => null;
+    public Action? TakeTrimJob() => null;
 
     public void Close() => _closed = true;
 
     public void Dispose() => Close();
 
-    private void Drop(LogBase place)
+    private void Drop(LogBase logBase)
     {
-        int gone = place.IsReset ? _sizes.Count : (int)(place.Index - _base);
-        Forget(0, gone);
-        _sizes.RemoveRange(0, gone);
-        _base = place.Index;
+        int removedCount = logBase.IsReset ? _sizes.Count : (int)(logBase.Index - _base);
+        SubtractSizes(0, removedCount);
+        _sizes.RemoveRange(0, removedCount);
+        _base = logBase.Index;
     }
 
     private void Truncate(long from)
     {
-        int kept = (int)(from - 1 - _base);
-        Forget(kept, _sizes.Count - kept);
-        CollectionsMarshal.SetCount(_sizes, kept);
+        int keptCount = (int)(from - 1 - _base);
+        SubtractSizes(keptCount, _sizes.Count - keptCount);
+        CollectionsMarshal.SetCount(_sizes, keptCount);
     }
 
-    private void Forget(int from, int count)
+    private void SubtractSizes(int from, int count)
     {
         foreach (int size in CollectionsMarshal.AsSpan(_sizes).Slice(from, count))
             SizeBytes -= size;

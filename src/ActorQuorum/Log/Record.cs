@@ -31,18 +31,18 @@ internal readonly ref struct Record
     public const int PrefixBytes = 8;
 
     /// <summary>The size of the kind and group fields, which are included in the stored length.</summary>
-    public const int HeadBytes = 5;
+    public const int HeaderBytes = 5;
 
     /// <summary>The size of the payload of <see cref="RecordKind.Batch"/> and <see cref="RecordKind.CleanStop"/>.</summary>
     public const int MarkPayloadBytes = 24;
 
-    public const int MarkBytes = PrefixBytes + HeadBytes + MarkPayloadBytes;
+    public const int MarkBytes = PrefixBytes + HeaderBytes + MarkPayloadBytes;
 
     private Record(ReadOnlySpan<byte> body)
     {
         Kind = (RecordKind)body[0];
         Group = BinaryPrimitives.ReadInt32LittleEndian(body[1..]);
-        Payload = body[HeadBytes..];
+        Payload = body[HeaderBytes..];
     }
 
     public RecordKind Kind { get; }
@@ -51,7 +51,7 @@ internal readonly ref struct Record
 
     public ReadOnlySpan<byte> Payload { get; }
 
-    public int SizeBytes => PrefixBytes + HeadBytes + Payload.Length;
+    public int SizeBytes => PrefixBytes + HeaderBytes + Payload.Length;
 
     public bool IsMark => Kind is RecordKind.Batch or RecordKind.CleanStop;
 
@@ -64,8 +64,8 @@ internal readonly ref struct Record
         if (rest.Length < PrefixBytes)
             return $"a record ends after {rest.Length} bytes";
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-        if (length < HeadBytes)
-            return $"a record's length is {length}, but the minimum is {HeadBytes}";
+        if (length < HeaderBytes)
+            return $"a record's length is {length}, but the minimum is {HeaderBytes}";
         if (length > (uint)(rest.Length - PrefixBytes))
             return $"a record's length is {length}, but only {rest.Length - PrefixBytes} bytes follow";
         ReadOnlySpan<byte> body = rest.Slice(PrefixBytes, (int)length);

@@ -19,11 +19,11 @@ internal sealed class RecordBuffer
 
     public void Clear() => Count = 0;
 
-    public static long SizeOf(Entry entry) =>
-        Record.PrefixBytes + Record.HeadBytes + RecordPayload.EntryHeadBytes + (long)entry.Payload.Length;
+    public static long GetSize(Entry entry) =>
+        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.EntryHeaderBytes + (long)entry.Payload.Length;
 
-    public static long SizeOf(HardState state) =>
-        Record.PrefixBytes + Record.HeadBytes + RecordPayload.StateHeadBytes + ((long)RecordPayload.MemberBytes * state.Founding.Length);
+    public static long GetSize(HardState state) =>
+        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.StateHeaderBytes + ((long)RecordPayload.MemberBytes * state.Founding.Length);
 
     public void Add(RecordKind kind, SyncMark mark)
     {
@@ -33,24 +33,24 @@ internal sealed class RecordBuffer
 
     public void Add(int group, Entry entry)
     {
-        int size = RecordPayload.EntryHeadBytes + entry.Payload.Length;
+        int size = RecordPayload.EntryHeaderBytes + entry.Payload.Length;
         Span<byte> payload = Begin(RecordKind.Entry, group, size);
         BinaryPrimitives.WriteInt64LittleEndian(payload, entry.Index);
         BinaryPrimitives.WriteInt64LittleEndian(payload[8..], entry.Term);
         payload[16] = (byte)entry.Kind;
-        entry.Payload.Span.CopyTo(payload[RecordPayload.EntryHeadBytes..]);
+        entry.Payload.Span.CopyTo(payload[RecordPayload.EntryHeaderBytes..]);
         Seal(size);
     }
 
     public void Add(int group, HardState state)
     {
-        int size = RecordPayload.StateHeadBytes + (RecordPayload.MemberBytes * state.Founding.Length);
+        int size = RecordPayload.StateHeaderBytes + (RecordPayload.MemberBytes * state.Founding.Length);
         Span<byte> payload = Begin(RecordKind.State, group, size);
         BinaryPrimitives.WriteInt64LittleEndian(payload, state.Term);
         BinaryPrimitives.WriteUInt64LittleEndian(payload[8..], state.Vote.Value);
         payload[16] = state.Proven ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32LittleEndian(payload[17..], state.Founding.Length);
-        payload = payload[RecordPayload.StateHeadBytes..];
+        payload = payload[RecordPayload.StateHeaderBytes..];
         foreach (Voter member in state.Founding)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(payload, member.Id.Value);
@@ -78,19 +78,19 @@ internal sealed class RecordBuffer
 
     private Span<byte> Begin(RecordKind kind, int group, int payloadBytes)
     {
-        int size = checked(Record.PrefixBytes + Record.HeadBytes + payloadBytes);
+        int size = checked(Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
         if (_bytes.Length - Count < size)
             Array.Resize(ref _bytes, checked((int)Math.Max(Count + (long)size, Math.Min(2L * _bytes.Length, Array.MaxLength))));
         Span<byte> record = _bytes.AsSpan(Count, size);
-        BinaryPrimitives.WriteInt32LittleEndian(record, Record.HeadBytes + payloadBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(record, Record.HeaderBytes + payloadBytes);
         record[Record.PrefixBytes] = (byte)kind;
         BinaryPrimitives.WriteInt32LittleEndian(record[(Record.PrefixBytes + 1)..], group);
-        return record[(Record.PrefixBytes + Record.HeadBytes)..];
+        return record[(Record.PrefixBytes + Record.HeaderBytes)..];
     }
 
     private void Seal(int payloadBytes)
     {
-        Span<byte> record = _bytes.AsSpan(Count, Record.PrefixBytes + Record.HeadBytes + payloadBytes);
+        Span<byte> record = _bytes.AsSpan(Count, Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Crc32C.Append(HeaderCrc, record[Record.PrefixBytes..]));
         Count += record.Length;
     }

@@ -10,10 +10,10 @@ namespace ActorQuorum.Log;
 internal static class RecordPayload
 {
     /// <summary>The size of an entry's index, term and kind. The command follows.</summary>
-    public const int EntryHeadBytes = 17;
+    public const int EntryHeaderBytes = 17;
 
     /// <summary>The size of a state's term, vote, proven flag and number of founding members. The members follow.</summary>
-    public const int StateHeadBytes = 21;
+    public const int StateHeaderBytes = 21;
 
     /// <summary>The size of a founding member's id and incarnation.</summary>
     public const int MemberBytes = 16;
@@ -22,20 +22,20 @@ internal static class RecordPayload
     public const int PositionBytes = 17;
 
     /// <summary>Decodes an entry. The command is copied, so the caller can reuse the buffer.</summary>
-    public static Entry? TryReadEntry(ReadOnlySpan<byte> payload) => payload.Length < EntryHeadBytes
+    public static Entry? TryReadEntry(ReadOnlySpan<byte> payload) => payload.Length < EntryHeaderBytes
         ? null
         : new Entry(
             BinaryPrimitives.ReadInt64LittleEndian(payload),
             BinaryPrimitives.ReadInt64LittleEndian(payload[8..]),
             (EntryKind)payload[16],
-            payload[EntryHeadBytes..].ToArray());
+            payload[EntryHeaderBytes..].ToArray());
 
     public static HardState? TryReadState(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length < StateHeadBytes || payload[16] > 1)
+        if (payload.Length < StateHeaderBytes || payload[16] > 1)
             return null;
         int count = BinaryPrimitives.ReadInt32LittleEndian(payload[17..]);
-        ReadOnlySpan<byte> rest = payload[StateHeadBytes..];
+        ReadOnlySpan<byte> rest = payload[StateHeaderBytes..];
         // Check the count before allocating memory for the members.
         if (count < 0 || rest.Length != (long)count * MemberBytes)
             return null;
@@ -57,7 +57,7 @@ internal static class RecordPayload
         payload.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(payload) : null;
 
     /// <summary>Whether the record contains the position of a group's log at the start of its segment.</summary>
-    public static bool IsBeginning(Record record) =>
+    public static bool IsStartPosition(Record record) =>
         record.Kind == RecordKind.Snapshot && TryReadPosition(record.Payload) is (PositionKind.SegmentBegins, _);
 
     public static (PositionKind Kind, LogPosition Position)? TryReadPosition(ReadOnlySpan<byte> payload)

@@ -5,7 +5,7 @@ namespace ActorQuorum.Log;
 internal static class SegmentFile
 {
     /// <summary>The suffix of temporary files. Recovery deletes any that a crash left behind.</summary>
-    public const string AsideSuffix = ".tmp";
+    public const string TempSuffix = ".tmp";
 
     /// <summary>Creates a segment with only a header.</summary>
     /// <returns>The segment, open for appending.</returns>
@@ -13,22 +13,22 @@ internal static class SegmentFile
     {
         Span<byte> bytes = stackalloc byte[SegmentHeader.SizeBytes];
         crc = header.Write(bytes);
-        return Place(files, directory, SegmentHeader.NameOf(header.Segment), bytes);
+        return WriteAtomically(files, directory, SegmentHeader.GetFileName(header.Segment), bytes);
     }
 
     /// <summary>Writes a file durably, and replaces any older file with the same name.</summary>
-    public static IFile Place(IFileSystem files, string directory, string name, ReadOnlySpan<byte> bytes)
+    public static IFile WriteAtomically(IFileSystem files, string directory, string name, ReadOnlySpan<byte> bytes)
     {
         string path = Path.Combine(directory, name);
-        string aside = path + AsideSuffix;
-        files.Delete(aside);
-        using (IFile file = files.Open(aside, create: true))
+        string tempPath = path + TempSuffix;
+        files.Delete(tempPath);
+        using (IFile file = files.Open(tempPath, create: true))
         {
             file.Append(bytes);
             file.Flush();
         }
 
-        files.Rename(aside, path);
+        files.Rename(tempPath, path);
         files.FlushDirectory(directory);
         return files.Open(path, create: false);
     }

@@ -15,17 +15,17 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
     public const int SizeBytes = 64;
     public const uint FormatVersion = 1;
 
-    private const int CrcAt = 60;
+    private const int CrcOffset = 60;
     private const string Suffix = ".wal";
     private const int Digits = 16;
 
     private static ReadOnlySpan<byte> Magic => "AQ-WAL\r\n"u8;
 
     /// <summary>The number is zero-padded, so that file names sort in segment order.</summary>
-    public static string NameOf(long segment) => segment.ToString("D16", CultureInfo.InvariantCulture) + Suffix;
+    public static string GetFileName(long segment) => segment.ToString("D16", CultureInfo.InvariantCulture) + Suffix;
 
     /// <summary>Returns the segment number from a file name, or null if the file is not a segment.</summary>
-    public static long? NumberOf(string name) =>
+    public static long? ParseFileName(string name) =>
         name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out long number) && number > 0
             ? number
@@ -43,8 +43,8 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
         BinaryPrimitives.WriteUInt64LittleEndian(into[32..], Incarnation);
         BinaryPrimitives.WriteInt64LittleEndian(into[40..], Segment);
         BinaryPrimitives.WriteInt64LittleEndian(into[48..], PreviousBytes);
-        uint crc = Crc32C.Append(0, into[..CrcAt]);
-        BinaryPrimitives.WriteUInt32LittleEndian(into[CrcAt..], crc);
+        uint crc = Crc32C.Append(0, into[..CrcOffset]);
+        BinaryPrimitives.WriteUInt32LittleEndian(into[CrcOffset..], crc);
         return crc;
     }
 
@@ -56,8 +56,8 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
             throw new StorageDamagedException(file, 0, $"a segment header has {SizeBytes} bytes, but the file has only {bytes.Length}");
         if (!bytes.StartsWith(Magic))
             throw new StorageDamagedException(file, 0, "the file is not a log segment");
-        crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[CrcAt..]);
-        if (crc != Crc32C.Append(0, bytes[..CrcAt]))
+        crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[CrcOffset..]);
+        if (crc != Crc32C.Append(0, bytes[..CrcOffset]))
             throw new StorageDamagedException(file, 0, "the segment header's checksum does not match");
         // All versions keep magic, version and checksum at the same offsets, so damage is not mistaken for a newer format.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);

@@ -24,9 +24,9 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
             BinaryPrimitives.ReadInt64LittleEndian(payload),
             BinaryPrimitives.ReadInt64LittleEndian(payload[8..]),
             BinaryPrimitives.ReadInt64LittleEndian(payload[16..]));
-        bool fits = mark.Segment == segment && mark.OwnOffset == offset
+        bool isValid = mark.Segment == segment && mark.OwnOffset == offset
             && mark.SyncedOffset >= SegmentHeader.SizeBytes && mark.SyncedOffset <= offset;
-        return fits ? mark : null;
+        return isValid ? mark : null;
     }
 
     /// <summary>
@@ -35,7 +35,7 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
     /// </summary>
     public static long HighestAfter(ReadOnlySpan<byte> segment, int from, uint crc, long number)
     {
-        const uint Length = Record.HeadBytes + Record.MarkPayloadBytes;
+        const uint Length = Record.HeaderBytes + Record.MarkPayloadBytes;
         long highest = 0;
         for (int at = from; at <= segment.Length - Record.MarkBytes; at++)
         {

@@ -10,7 +10,7 @@ internal sealed partial class WriteAheadLog
     private const int ChunkBytes = 4 << 20;
 
     /// <summary>How much space is preallocated at a time. Large batches are written without preallocation.</summary>
-    private const int PreparedBytes = 256 << 10;
+    private const int PreallocationBytes = 256 << 10;
 
     private void BeginBatch()
     {
@@ -19,7 +19,7 @@ internal sealed partial class WriteAheadLog
         {
             Roll();
             AddBatchHeader();
-            AddBeginnings();
+            AddStartPositions();
         }
         else
         {
@@ -45,7 +45,7 @@ internal sealed partial class WriteAheadLog
         {
             Roll();
             AddBatchHeader();
-            AddBeginnings();
+            AddStartPositions();
         }
         else if (_buffer.Count >= ChunkBytes)
         {
@@ -64,24 +64,24 @@ internal sealed partial class WriteAheadLog
         _file = next;
         _segment++;
         _segments.Close(closedBytes);
-        _segments.Begin(_segment, _encoded);
+        _segments.Begin(_segment, _encodedTails);
         _syncedBytes = next.Length;
-        _preparedEnd = 0;
+        _preallocatedEnd = 0;
         _buffer.HeaderCrc = crc;
         _wasReset = false;
     }
 
     /// <summary>Records the state and position of each group, so that recovery can start with this segment.</summary>
-    private void AddBeginnings()
+    private void AddStartPositions()
     {
-        foreach ((int group, GroupLogState tail) in _encoded)
+        foreach ((int group, GroupLogState tail) in _encodedTails)
         {
             // The group never wrote anything.
             if (tail.State.Equals(HardState.Initial))
                 continue;
             _buffer.Add(group, tail.State);
             _buffer.Add(group, PositionKind.SegmentBegins, tail.Last);
-            _segments.HasLogStart();
+            _segments.MarkLogStart();
         }
     }
 
@@ -89,10 +89,10 @@ internal sealed partial class WriteAheadLog
     {
         if (_buffer.Count == 0)
             return;
-        if (_buffer.Count < PreparedBytes / 4 && _file.Length + _buffer.Count > _preparedEnd)
+        if (_buffer.Count < PreallocationBytes / 4 && _file.Length + _buffer.Count > _preallocatedEnd)
         {
-            _file.Prepare(PreparedBytes);
-            _preparedEnd = _file.Length + PreparedBytes;
+            _file.Preallocate(PreallocationBytes);
+            _preallocatedEnd = _file.Length + PreallocationBytes;
         }
 
         _file.Append(_buffer.Bytes);

@@ -15,14 +15,14 @@ internal sealed partial class WriteAheadLog : ILogStore
     private readonly LogSegments _segments;
 
     /// <summary>The end of each group's log, including the batch that is being validated.</summary>
-    private readonly Dictionary<int, GroupLogState> _tails;
+    private readonly Dictionary<int, GroupLogState> _validatedTails;
 
     /// <summary>The end of each group's log, up to the last encoded record.</summary>
-    private readonly Dictionary<int, GroupLogState> _encoded;
+    private readonly Dictionary<int, GroupLogState> _encodedTails;
     private IFile _file;
     private long _segment;
     private long _syncedBytes;
-    private long _preparedEnd;
+    private long _preallocatedEnd;
     private bool _endsClean;
 
     /// <summary>Whether a mark follows the last batch.</summary>
@@ -41,8 +41,8 @@ internal sealed partial class WriteAheadLog : ILogStore
         _syncedBytes = recovery.SyncedBytes;
         _endsClean = _isMarked = recovery.HasCleanEnd;
         _segments = recovery.Segments;
-        _tails = recovery.Tails;
-        _encoded = _tails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
+        _validatedTails = recovery.Tails;
+        _encodedTails = _validatedTails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
         _buffer.HeaderCrc = recovery.HeaderCrc;
     }
 
@@ -61,18 +61,18 @@ internal sealed partial class WriteAheadLog : ILogStore
         return new WriteAheadLog(files, directory, options, recovery, file);
     }
 
-    public void Write(IReadOnlyList<Persist> batch)
+    public void Write(IReadOnlyList<PersistRequest> batch)
     {
         ThrowIfUnusable();
         try
         {
             bool isEmpty = true;
-            foreach (Persist persist in batch)
+            foreach (PersistRequest persist in batch)
                 isEmpty &= Check(persist);
             if (isEmpty)
                 return;
             BeginBatch();
-            foreach (Persist persist in batch)
+            foreach (PersistRequest persist in batch)
                 Encode(persist);
             AppendBuffer();
         }
@@ -97,7 +97,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
-    public void Mark()
+    public void WriteSyncMark()
     {
         ThrowIfUnusable();
         if (_isMarked) return;
@@ -113,12 +113,12 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
-    public Action? TakeTrim()
+    public Action? TakeTrimJob()
     {
         // Segments may be deleted only once the snapshot record that covers them is durable, so everything must have been flushed.
         if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
             return null;
-        IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encoded);
+        IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
         return unneeded.Count == 0 ? null : () => SegmentFile.Delete(_files, _directory, unneeded);
     }
 
@@ -159,24 +159,24 @@ internal sealed partial class WriteAheadLog : ILogStore
     }
 
     /// <summary>Validates a change before any part of its batch is written. Returns whether the change is empty.</summary>
-    private bool Check(Persist persist)
+    private bool Check(PersistRequest persist)
     {
-        if (!_tails.TryGetValue(persist.Group, out GroupLogState? tail))
-            _tails.Add(persist.Group, tail = new GroupLogState());
-        string? wrong = null;
+        if (!_validatedTails.TryGetValue(persist.Group, out GroupLogState? tail))
+            _validatedTails.Add(persist.Group, tail = new GroupLogState());
+        string? error = null;
         if (persist.State is { } state)
-            wrong = tail.Take(state) ?? CheckSize(RecordBuffer.SizeOf(state));
-        if (persist.Base is { } place)
-            wrong ??= Rebase(tail, place);
+            error = tail.Apply(state) ?? CheckSize(RecordBuffer.GetSize(state));
+        if (persist.Base is { } logBase)
+            error ??= Rebase(tail, logBase);
         if (persist.TruncateFrom != 0)
-            wrong ??= tail.Truncate(persist.TruncateFrom);
+            error ??= tail.Truncate(persist.TruncateFrom);
         foreach (Entry entry in persist.Entries)
-            wrong ??= tail.Take(entry) ?? CheckSize(RecordBuffer.SizeOf(entry));
-        if (wrong is null && persist.LastIndex != tail.LastIndex)
-            wrong = $"the last entry should be {persist.LastIndex}, but is {tail.LastIndex}";
-        return wrong is null
+            error ??= tail.Apply(entry) ?? CheckSize(RecordBuffer.GetSize(entry));
+        if (error is null && persist.LastIndex != tail.LastIndex)
+            error = $"the last entry should be {persist.LastIndex}, but is {tail.LastIndex}";
+        return error is null
             ? persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true }
-            : throw new InvalidOperationException($"The log rejects change {persist.Sequence} of group {persist.Group}: {wrong}.");
+            : throw new InvalidOperationException($"The log rejects change {persist.Sequence} of group {persist.Group}: {error}.");
     }
 
     private string? CheckSize(long sizeBytes) => sizeBytes <= _options.MaxRecordBytes
@@ -186,25 +186,25 @@ internal sealed partial class WriteAheadLog : ILogStore
     /// <summary>
     /// Writes state, base, truncation and entries in this order, so that every prefix of the records is a valid earlier state.
     /// </summary>
-    private void Encode(Persist persist)
+    private void Encode(PersistRequest persist)
     {
-        GroupLogState tail = _encoded.TryGetValue(persist.Group, out GroupLogState? known)
-            ? known
-            : _encoded[persist.Group] = new GroupLogState();
+        GroupLogState tail = _encodedTails.TryGetValue(persist.Group, out GroupLogState? existing)
+            ? existing
+            : _encodedTails[persist.Group] = new GroupLogState();
         if (persist.State is { } state)
         {
             MakeRoom();
             _buffer.Add(persist.Group, state);
-            tail.Take(state);
+            tail.Apply(state);
         }
 
-        if (persist.Base is { } place)
+        if (persist.Base is { } logBase)
         {
             MakeRoom();
-            PositionKind kind = place.IsReset ? PositionKind.Reset : PositionKind.Compacted;
-            _buffer.Add(persist.Group, kind, new LogPosition(place.Index, place.Term));
-            Rebase(tail, place);
-            _wasReset |= place.IsReset;
+            PositionKind kind = logBase.IsReset ? PositionKind.Reset : PositionKind.Compacted;
+            _buffer.Add(persist.Group, kind, new LogPosition(logBase.Index, logBase.Term));
+            Rebase(tail, logBase);
+            _wasReset |= logBase.IsReset;
         }
 
         if (persist.TruncateFrom != 0)
@@ -218,10 +218,10 @@ internal sealed partial class WriteAheadLog : ILogStore
         {
             MakeRoom();
             _buffer.Add(persist.Group, entry);
-            tail.Take(entry);
+            tail.Apply(entry);
         }
     }
 
-    private static string? Rebase(GroupLogState tail, LogBase place) =>
-        place.IsReset ? tail.Reset(new LogPosition(place.Index, place.Term)) : tail.Compact(new LogPosition(place.Index, place.Term));
+    private static string? Rebase(GroupLogState tail, LogBase logBase) =>
+        logBase.IsReset ? tail.Reset(new LogPosition(logBase.Index, logBase.Term)) : tail.Compact(new LogPosition(logBase.Index, logBase.Term));
 }

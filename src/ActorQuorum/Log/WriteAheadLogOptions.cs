@@ -4,12 +4,12 @@ namespace ActorQuorum.Log;
 internal sealed record WriteAheadLogOptions
 {
     /// <summary>The minimum leaves room for the segment header, a batch header and some records.</summary>
-    public const long SmallestSegmentBytes = 256;
+    public const long MinSegmentBytes = 256;
 
     /// <summary>Recovery holds a whole segment in memory, so its size is limited.</summary>
-    public const long LargestSegmentBytes = 1L << 30;
+    public const long MaxSegmentBytes = 1L << 30;
 
-    public const int LargestRecordBytes = 256 << 20;
+    public const int RecordHardLimitBytes = 256 << 20;
 
     public required ulong ClusterId { get; init; }
 
@@ -26,9 +26,9 @@ internal sealed record WriteAheadLogOptions
 
     public void Validate()
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(SegmentSizeBytes, SmallestSegmentBytes);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(SegmentSizeBytes, LargestSegmentBytes);
-        ArgumentOutOfRangeException.ThrowIfLessThan(MaxRecordBytes, (int)SmallestSegmentBytes);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRecordBytes, LargestRecordBytes);
+        ArgumentOutOfRangeException.ThrowIfLessThan(SegmentSizeBytes, MinSegmentBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(SegmentSizeBytes, MaxSegmentBytes);
+        ArgumentOutOfRangeException.ThrowIfLessThan(MaxRecordBytes, (int)MinSegmentBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRecordBytes, RecordHardLimitBytes);
     }
 }

@@ -10,9 +10,9 @@ internal static class DurationBuckets
 
     /// <summary>Estimates a quantile, such as 0.99, from bucket counts in the same way as Prometheus.</summary>
     /// <returns>The duration in seconds, or null if nothing was counted.</returns>
-    public static double? Quantile(IReadOnlyList<long> counts, double share)
+    public static double? Quantile(IReadOnlyList<long> counts, double quantile)
     {
-        var rank = counts.Sum() * share;
+        var rank = counts.Sum() * quantile;
         if (rank <= 0) return null;
         double below = 0;
         for (var at = 0; at < Seconds.Length; at++)

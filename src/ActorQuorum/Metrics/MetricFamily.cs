@@ -43,7 +43,7 @@ internal sealed class MetricFamily
         lock (_gate)
         {
             var series = Find(tags);
-            if (_kind == MetricKind.Histogram) series.Sort(value, _bounds);
+            if (_kind == MetricKind.Histogram) series.Observe(value, _bounds);
             else if (_instrument.IsObservable) series.Value = value;
             else series.Value += value;
         }
@@ -69,7 +69,7 @@ internal sealed class MetricFamily
     private MetricSeries Find(ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         foreach (var series in _series)
-            if (series.Has(tags))
+            if (series.HasTags(tags))
                 return series;
         var added = _series.Count < MaxSeries ? new MetricSeries(tags.ToArray(), _bounds.Length) : Overflow();
         if (!_series.Contains(added)) _series.Add(added);

@@ -7,7 +7,7 @@ internal sealed class MetricReader : IDisposable
 {
     private readonly MeterListener _listener = new();
     private readonly Lock _gate = new();
-    private readonly Lock _collecting = new();
+    private readonly Lock _collectLock = new();
     private readonly Dictionary<Instrument, MetricFamily> _families = [];
 
     public MetricReader(object scope)
@@ -33,12 +33,12 @@ internal sealed class MetricReader : IDisposable
     /// </summary>
     public IReadOnlyList<MetricFamilySnapshot> Collect()
     {
-        lock (_collecting) return CollectAlone();
+        lock (_collectLock) return CollectLocked();
     }
 
     public void Dispose() => _listener.Dispose();
 
-    private IReadOnlyList<MetricFamilySnapshot> CollectAlone()
+    private IReadOnlyList<MetricFamilySnapshot> CollectLocked()
     {
         MetricFamily[] families;
         lock (_gate) families = [.. _families.Values];

@@ -12,7 +12,7 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
     /// <summary>Whether this series aggregates all tag sets beyond the series limit.</summary>
     public bool IsOverflow { get; init; }
 
-    public bool Has(ReadOnlySpan<KeyValuePair<string, object?>> other)
+    public bool HasTags(ReadOnlySpan<KeyValuePair<string, object?>> other)
     {
         if (other.Length != tags.Length) return false;
         for (var i = 0; i < tags.Length; i++)
@@ -22,7 +22,7 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
     }
 
     /// <summary>Counts a measurement in the first bucket whose bound is at least the value.</summary>
-    public void Sort(double value, double[] boundaries)
+    public void Observe(double value, double[] boundaries)
     {
         var at = Array.BinarySearch(boundaries, value);
         _buckets[at < 0 ? ~at : at]++;

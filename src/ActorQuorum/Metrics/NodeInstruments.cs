@@ -20,17 +20,17 @@ internal sealed class NodeInstruments : IDisposable
     /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
     public NodeInstruments(object scope, string node, NodeTally tally, Func<NodeActors> actors)
     {
-        _meter = MeterOf(MeterName, scope, node);
+        _meter = CreateMeter(MeterName, scope, node);
         _actors = actors;
-        ShowConsensus(tally);
-        ShowRequests(tally);
-        ShowStorage(tally);
-        ShowPeers(tally);
+        AddConsensusInstruments(tally);
+        AddRequestInstruments(tally);
+        AddStorageInstruments(tally);
+        AddPeerInstruments(tally);
     }
 
     private NodeView View => _actors().View;
 
-    public static Meter MeterOf(string name, object scope, string node) => new(new MeterOptions(name)
+    public static Meter CreateMeter(string name, object scope, string node) => new(new MeterOptions(name)
     {
         Version = ProductVersion.Text,
         Tags = [new("node", node)],
@@ -39,7 +39,7 @@ internal sealed class NodeInstruments : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private void ShowConsensus(NodeTally tally)
+    private void AddConsensusInstruments(NodeTally tally)
     {
         Counter("actorquorum.elections.started", "{election}", "How often this node was a candidate.", () => tally.ElectionsStarted);
         Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
@@ -62,7 +62,7 @@ internal sealed class NodeInstruments : IDisposable
             () => Math.Max(0, tally.CompactedRevision));
     }
 
-    private void ShowRequests(NodeTally tally)
+    private void AddRequestInstruments(NodeTally tally)
     {
         Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
         Counters("actorquorum.queries", "{query}", "Reads of this node's clients.", () =>
@@ -77,15 +77,15 @@ internal sealed class NodeInstruments : IDisposable
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
             () => tally.ReceivedForwarded);
-        Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => FailuresOf(tally));
+        Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => MeasureFailures(tally));
         Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().PendingRequests);
         Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().WaitingRequests);
-        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MailboxesOf(_actors()));
+        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MeasureMailboxes(_actors()));
         tally.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
     }
 
-    private void ShowStorage(NodeTally tally)
+    private void AddStorageInstruments(NodeTally tally)
     {
         Gauge("actorquorum.log.size", "By", "Size of the log.", () => tally.LogSizeBytes);
         Gauge(
@@ -101,33 +101,33 @@ internal sealed class NodeInstruments : IDisposable
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
     }
 
-    private void ShowPeers(NodeTally tally)
+    private void AddPeerInstruments(NodeTally tally)
     {
-        Counters("actorquorum.peer.messages.sent", "{message}", "Messages sent to a member.", () => OfPeers(tally, peer => peer.Sent));
+        Counters("actorquorum.peer.messages.sent", "{message}", "Messages sent to a member.", () => MeasurePeers(tally, peer => peer.Sent));
         Counters(
             "actorquorum.peer.messages.dropped", "{message}", "Messages to a member that were not sent.",
-            () => OfPeers(tally, peer => peer.Dropped));
+            () => MeasurePeers(tally, peer => peer.Dropped));
         Counters(
             "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.",
-            () => OfPeers(tally, peer => peer.Lost));
+            () => MeasurePeers(tally, peer => peer.ConnectionsLost));
         Gauges(
             "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
-            () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+            () => MeasurePeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
         Gauges(
             "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to a member.",
-            () => OfPeers(tally, peer => _actors().GetConnectionStatus(peer.Id).QueuedMessages));
+            () => MeasurePeers(tally, peer => _actors().GetConnectionStatus(peer.Id).QueuedMessages));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
 
     private static long Lag(CoreStatus core) => Math.Max(0, core.CommitIndex - core.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> FailuresOf(NodeTally tally) => Enum.GetValues<QuorumError>().Select(
-        error => new Measurement<long>(tally.Failures(error), new KeyValuePair<string, object?>("error", error.ToString())));
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Select(
+        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", error.ToString())));
 
-    private static IEnumerable<Measurement<long>> MailboxesOf(NodeActors actors) => actors.Mailboxes.Select(
+    private static IEnumerable<Measurement<long>> MeasureMailboxes(NodeActors actors) => actors.Mailboxes.Select(
         mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));
 
-    private static IEnumerable<Measurement<long>> OfPeers(NodeTally tally, Func<PeerTally, long> value) =>
+    private static IEnumerable<Measurement<long>> MeasurePeers(NodeTally tally, Func<PeerTally, long> value) =>
         tally.Peers.Select(peer => new Measurement<long>(value(peer), peer.Tag));
 
     private void Counter(string name, string unit, string description, Func<long> value) =>

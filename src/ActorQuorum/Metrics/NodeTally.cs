@@ -92,23 +92,23 @@ internal sealed class NodeTally
     public void AddPeer(MemberId id, string name) => _peers.TryAdd(id, new PeerTally(id, name));
 
     /// <summary>Returns the counters for another member, or null if it is unknown.</summary>
-    public PeerTally? Of(MemberId peer) => _peers.GetValueOrDefault(peer);
+    public PeerTally? FindPeer(MemberId peer) => _peers.GetValueOrDefault(peer);
 
     /// <summary>Counts a failed request. Atomic, because it is also called from outside the actors.</summary>
-    public void Failed(QuorumError error) => Interlocked.Increment(ref _failures[(int)error]);
+    public void RecordFailure(QuorumError error) => Interlocked.Increment(ref _failures[(int)error]);
 
-    public long Failures(QuorumError error) => Interlocked.Read(ref _failures[(int)error]);
+    public long GetFailureCount(QuorumError error) => Interlocked.Read(ref _failures[(int)error]);
 
-    public void Advanced(long commitIndex)
+    public void RecordCommitIndex(long commitIndex)
     {
         Commits += Math.Max(0, commitIndex - _commitIndex);
         _commitIndex = Math.Max(_commitIndex, commitIndex);
     }
 
     /// <summary>Resets the commit index after the node's log was cleared, so that new entries are counted.</summary>
-    public void ForgetLog() => _commitIndex = 0;
+    public void ResetCommitIndex() => _commitIndex = 0;
 
-    public void Changed(RoleChange change)
+    public void RecordRoleChange(RoleChange change)
     {
         if (change.To == Role.Candidate) ElectionsStarted++;
         if (change.To == Role.Leader) ElectionsWon++;

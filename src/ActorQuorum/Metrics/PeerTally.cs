@@ -18,10 +18,10 @@ internal sealed class PeerTally(MemberId id, string name)
     /// <summary>The number of messages that could not be sent.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    public long Lost { get; set; }
+    public long ConnectionsLost { get; set; }
 
     /// <summary>Counts a message. Several actors send messages, so this is atomic.</summary>
-    public void Count(bool wasSent) => Interlocked.Increment(ref wasSent ? ref _sent : ref _dropped);
+    public void RecordSend(bool wasSent) => Interlocked.Increment(ref wasSent ? ref _sent : ref _dropped);
 
     public void HeartbeatSent(long round, TimeSpan now) => (_round, _sentAt) = (round, now);
 

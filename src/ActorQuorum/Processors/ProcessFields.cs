@@ -10,7 +10,7 @@ namespace ActorQuorum.Processors;
 /// </summary>
 internal struct ProcessFields : IWireFields
 {
-    public const int NameLimit = 64;
+    public const int MaxNameLength = 64;
 
     private const int NameField = 1;
     private const int PayloadField = 2;
@@ -23,9 +23,9 @@ internal struct ProcessFields : IWireFields
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
     /// <summary>Names are restricted to characters that need no escaping in a log line.</summary>
-    public static bool IsName(ReadOnlySpan<byte> name)
+    public static bool IsValidName(ReadOnlySpan<byte> name)
     {
-        if (name.Length is 0 or > NameLimit) return false;
+        if (name.Length is 0 or > MaxNameLength) return false;
         foreach (var letter in name)
             if (!char.IsAsciiLetterOrDigit((char)letter) && letter is not ((byte)'.' or (byte)'-' or (byte)'_'))
                 return false;
@@ -35,8 +35,8 @@ internal struct ProcessFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.NotAMessage
-            : !IsName(fields._name.Span) ? ProcessorRefusal.BadName
+        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
+            : !IsValidName(fields._name.Span) ? ProcessorRefusal.BadName
             : null;
     }
 
@@ -47,12 +47,12 @@ internal struct ProcessFields : IWireFields
         var writer = new WireWriter(command.AsSpan(Command.PrefixBytes));
         writer.Bytes(NameField, nameBytes);
         writer.Bytes(PayloadField, payload);
-        return Command.Seal(command, CommandKind.Process, Caller.Process);
+        return Command.AddPrefix(command, CommandKind.Process, Caller.Process);
     }
 
     private static long FieldSize(int length) => length == 0 ? 0 : WireWriter.LengthFieldSize(length);
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {

@@ -26,7 +26,7 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
             return refusal;
         }
 
-        HasChanged = transaction.HasRewritten ? WriteAnew(transaction.Written, before) : transaction.Written.Count > 0;
+        HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
         return null;
     }
 
@@ -35,7 +35,7 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
     /// would be sent once by every member.
     /// </summary>
     /// <exception cref="InvalidOperationException">A handler is running on this thread.</exception>
-    public static void RefuseWithin()
+    public static void ThrowIfInHandler()
     {
         if (t_isRunning)
         {
@@ -51,18 +51,18 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
         try
         {
             var result = handler(transaction, new(payload));
-            if (transaction.Overrun is null && result.Length > ProcessorTransaction.ResultLimitBytes)
-                return ProcessorRefusal.Said(name, $"a result over {ProcessorTransaction.ResultLimitBytes >> 20} MiB");
+            if (transaction.ExceededLimit is null && result.Length > ProcessorTransaction.ResultLimitBytes)
+                return ProcessorRefusal.RefusedByHandler(name, $"a result over {ProcessorTransaction.ResultLimitBytes >> 20} MiB");
             Result = result.ToArray();
-            return transaction.Overrun is { } overrun ? ProcessorRefusal.Said(name, overrun) : null;
+            return transaction.ExceededLimit is { } overrun ? ProcessorRefusal.RefusedByHandler(name, overrun) : null;
         }
         catch (Exception e) when (e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
             // Running out of memory or stack depends on the machine, so those exceptions must stop the node. A deterministic handler
             // throws any other exception on every node.
-            if (transaction.Overrun is { } overrun) return ProcessorRefusal.Said(name, overrun);
-            if (e is ProcessorException) return ProcessorRefusal.Said(name, e.Message);
-            processors.TellFailed(name, logIndex, e);
+            if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
+            if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);
+            processors.ReportFailure(name, logIndex, e);
             return ProcessorRefusal.Failed(name);
         }
         finally
@@ -73,15 +73,15 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
     }
 
     /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
-    private bool WriteAnew(IReadOnlyCollection<Bytes> written, KeyIndexRoot before)
+    private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, KeyIndexRoot before)
     {
         var outcome = index.Current;
         index.Revert(before);
         var hasChanged = false;
-        foreach (var key in written.OrderBy(key => key, ByteOrder.Instance))
+        foreach (var key in writtenKeys.OrderBy(key => key, ByteOrder.Instance))
         {
-            var isThere = outcome.TryFind(key.Span, out var made);
-            if (isThere) index.Put(key.Span, made.Newest.Value, revision + 1);
+            var exists = outcome.TryFind(key.Span, out var slot);
+            if (exists) index.Put(key.Span, slot.Newest.Value, revision + 1);
             else if (index.Current.TryFind(key.Span, out _)) index.Delete(key.Span, revision + 1);
             else continue;
             hasChanged = true;

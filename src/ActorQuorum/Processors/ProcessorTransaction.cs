@@ -19,7 +19,7 @@ public sealed class ProcessorTransaction
     public const int ResultLimitBytes = 1 << 20;
 
     private readonly KeyIndex _index;
-    private readonly HashSet<Bytes> _written = [];
+    private readonly HashSet<Bytes> _writtenKeys = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private int _operations;
     private long _writtenBytes;
@@ -35,12 +35,12 @@ public sealed class ProcessorTransaction
     public long Revision { get; }
 
     /// <summary>The limit that was exceeded, or null. The command then fails, even if the handler catches the exception.</summary>
-    internal string? Overrun { get; private set; }
+    internal string? ExceededLimit { get; private set; }
 
     /// <summary>Whether a key was changed more than once.</summary>
     internal bool HasRewritten { get; private set; }
 
-    internal IReadOnlyCollection<Bytes> Written => _written;
+    internal IReadOnlyCollection<Bytes> WrittenKeys => _writtenKeys;
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">The key. It must not be empty.</param>
@@ -58,7 +58,7 @@ public sealed class ProcessorTransaction
     {
         Charge(key);
         Count(key.Length + (long)value.Length);
-        Remember(key);
+        TrackWrite(key);
         _index.Put(key.Span, value.IsEmpty ? default : value.ToArray(), Revision + 1);
     }
 
@@ -70,7 +70,7 @@ public sealed class ProcessorTransaction
         Charge(key);
         if (!_index.Current.TryFind(key.Span, out _)) return false;
         Count(key.Length);
-        Remember(key);
+        TrackWrite(key);
         _index.Delete(key.Span, Revision + 1);
         return true;
     }
@@ -118,20 +118,20 @@ public sealed class ProcessorTransaction
     {
         if (_isClosed || Environment.CurrentManagedThreadId != _thread)
             throw new InvalidOperationException("Use the transaction only on the handler's thread, and only until the handler returns.");
-        if (++_operations > OperationLimit) Stop($"more than {OperationLimit} reads and writes");
+        if (++_operations > OperationLimit) ThrowLimitExceeded($"more than {OperationLimit} reads and writes");
     }
 
     private void Count(long sizeBytes)
     {
         _writtenBytes += sizeBytes;
-        if (_writtenBytes > WriteLimitBytes) Stop($"more than {WriteLimitBytes >> 20} MiB written");
+        if (_writtenBytes > WriteLimitBytes) ThrowLimitExceeded($"more than {WriteLimitBytes >> 20} MiB written");
     }
 
-    private void Remember(Bytes key) => HasRewritten |= !_written.Add(key.ToArray());
+    private void TrackWrite(Bytes key) => HasRewritten |= !_writtenKeys.Add(key.ToArray());
 
-    private void Stop(string overrun)
+    private void ThrowLimitExceeded(string exceededLimit)
     {
-        Overrun = overrun;
-        throw new ProcessorException(overrun);
+        ExceededLimit = exceededLimit;
+        throw new ProcessorException(exceededLimit);
     }
 }

@@ -35,7 +35,7 @@ internal readonly record struct HostAndPort(string Host, int Port)
 
     /// <summary>Parses an address to connect to.</summary>
     /// <exception cref="ArgumentException">The text is not an address, or its port is zero.</exception>
-    public static HostAndPort ParseDialled(string text) => Parse(text) is { Port: > 0 } address
+    public static HostAndPort ParseRemote(string text) => Parse(text) is { Port: > 0 } address
         ? address
         : throw new ArgumentException($"\"{text}\" has no port.", nameof(text));
 

@@ -9,9 +9,9 @@ internal sealed class InboundPeers : IExtension
     private volatile RemotePeers? _peers;
     private long _refused;
 
-    public static InboundPeers Of(ActorSystem system) => system.WithExtension<InboundPeers, Provider>();
+    public static InboundPeers Get(ActorSystem system) => system.WithExtension<InboundPeers, Provider>();
 
-    public long Refused => Interlocked.Read(ref _refused);
+    public long RefusedCount => Interlocked.Read(ref _refused);
 
     public void Open(RemotePeers peers) => _peers = peers;
 
@@ -30,13 +30,13 @@ internal sealed class InboundPeers : IExtension
                 if (peers.Accept(header))
                 {
                     var message = MessageEncoding.Decode(kind, header, body);
-                    return message is Greeting ? RefusedMessage.Instance : PeerRouting.Delivery(header.From, message, bytes.Length);
+                    return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
             }
             catch (MalformedMessageException e)
             {
                 peers.LogRefusal(
-                    header, new(PeerRefusal.Malformed, $"a message from {PeerGate.NameOf(header)} is malformed: {e.Message}."));
+                    header, new(RefusalKind.Malformed, $"a message from {PeerGate.NameOf(header)} is malformed: {e.Message}."));
             }
         }
 

@@ -11,28 +11,28 @@ internal sealed class LogThrottle(TimeProvider time, TimeSpan period)
     /// </summary>
     public const int ForeignPeriods = 60;
 
-    private const int KindsLimit = 256;
-    private readonly Lock gate = new();
-    private readonly Dictionary<string, long> last = [];
+    private const int MaxKinds = 256;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, long> _lastLoggedAt = [];
 
     /// <summary>Returns true at most once per kind within the given number of periods.</summary>
     public bool Allows(string kind, int periods = 1)
     {
         var now = time.GetTimestamp();
-        lock (gate)
+        lock (_gate)
         {
-            if (last.TryGetValue(kind, out var before) && time.GetElapsedTime(before, now) < period * periods)
+            if (_lastLoggedAt.TryGetValue(kind, out var before) && time.GetElapsedTime(before, now) < period * periods)
             {
                 return false;
             }
 
             // Bound memory use, at the cost of occasionally repeating a warning early.
-            if (last.Count >= KindsLimit)
+            if (_lastLoggedAt.Count >= MaxKinds)
             {
-                last.Clear();
+                _lastLoggedAt.Clear();
             }
 
-            last[kind] = now;
+            _lastLoggedAt[kind] = now;
             return true;
         }
     }

@@ -18,12 +18,12 @@ internal static class PeerContact
     private static readonly SearchValues<char> HostCharacters =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:%");
 
-    public static PeerAddress AddressOf(VotingMember member) => new(member.Name, new HostAndPort(member.Host, member.Port).ToString());
+    public static PeerAddress GetAddress(VotingMember member) => new(member.Name, new HostAndPort(member.Host, member.Port).ToString());
 
     /// <summary>Returns an error message, or null if the name is valid.</summary>
     public static string? ValidateName(string name) =>
-        name.Length is 0 or > VotingOptions.NameLength
-            ? $"a name must have 1 to {VotingOptions.NameLength} characters, but this one has {name.Length}"
+        name.Length is 0 or > VotingOptions.MaxNameLength
+            ? $"a name must have 1 to {VotingOptions.MaxNameLength} characters, but this one has {name.Length}"
         : !IsUnicode(name) ? "a name must be valid Unicode, but this one contains an unpaired surrogate"
         : name.EnumerateRunes().Any(IsUnsafeInLog) ? "a name must not contain control characters, line breaks or invisible characters"
         : null;

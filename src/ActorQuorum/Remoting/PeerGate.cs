@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;
 
-internal enum PeerRefusal
+internal enum RefusalKind
 {
     /// <summary>The message cannot be parsed or fails validation.</summary>
     Malformed,
@@ -32,7 +32,7 @@ internal enum PeerRefusal
 }
 
 /// <summary>Why a message was refused, with an explanation for the log.</summary>
-internal sealed record PeerRejection(PeerRefusal Reason, string Text);
+internal sealed record PeerRefusal(RefusalKind Reason, string Text);
 
 /// <summary>Decides which messages this node accepts.</summary>
 internal static class PeerGate
@@ -40,84 +40,84 @@ internal static class PeerGate
     /// <summary>The version of peer.proto. Increment it only for changes that older nodes cannot read.</summary>
     public const uint ProtocolVersion = 2;
 
-    private const int ShownCharacters = 500;
+    private const int MaxLoggedCharacters = 500;
 
     /// <summary>Returns the first reason to refuse a message, or null to accept it.</summary>
-    public static PeerRejection? Validate(PeerOptions self, in MessageHeader header, bool isKnown)
+    public static PeerRefusal? Validate(PeerOptions self, in MessageHeader header, bool isKnown)
     {
         if (header.ProtocolVersion != ProtocolVersion)
         {
-            return new(PeerRefusal.ProtocolVersion,
+            return new(RefusalKind.ProtocolVersion,
                 $"{NameOf(self)} uses version {ProtocolVersion} of the peer protocol, "
                 + $"but {NameOf(header)} uses version {header.ProtocolVersion}. Run the same release on both.");
         }
 
         if (header.ClusterId != self.ClusterId)
         {
-            return new(PeerRefusal.Cluster,
+            return new(RefusalKind.Cluster,
                 $"{NameOf(self)} belongs to cluster {self.ClusterId:x}, but {NameOf(header)} belongs to cluster {header.ClusterId:x}. "
                 + "Compare cluster.id, the members' names and addresses, and the data directories.");
         }
 
         if (header.To != self.Self)
         {
-            return new(PeerRefusal.WrongReceiver,
+            return new(RefusalKind.WrongReceiver,
                 $"{NameOf(self)} (member {self.Self}) listens here, not member {header.To}. Compare the members' peer addresses.");
         }
 
         if (header.From == self.Self)
         {
-            return new(PeerRefusal.SameMember,
+            return new(RefusalKind.SameMember,
                 $"the sender claims to be {NameOf(self)} (member {self.Self}), which listens here. "
                 + "Two nodes may have the same name: compare node.name.");
         }
 
         if (header.Incarnation == 0)
         {
-            return new(PeerRefusal.Malformed, $"a message from {NameOf(header)} has no incarnation.");
+            return new(RefusalKind.Malformed, $"a message from {NameOf(header)} has no incarnation.");
         }
 
         return isKnown ? null : ValidateUnknown(self, header);
     }
 
     /// <summary>Truncates and sanitizes text from another node so that it is safe to log.</summary>
-    public static string Shown(string text)
+    public static string Sanitize(string text)
     {
-        var shown = text.Length > ShownCharacters ? text[..ShownCharacters] + "…" : text;
-        var clean = new StringBuilder(shown.Length);
-        foreach (var character in shown.EnumerateRunes()) clean.Append(PeerContact.IsUnsafeInLog(character) ? "?" : character.ToString());
+        var truncated = text.Length > MaxLoggedCharacters ? text[..MaxLoggedCharacters] + "…" : text;
+        var clean = new StringBuilder(truncated.Length);
+        foreach (var character in truncated.EnumerateRunes()) clean.Append(PeerContact.IsUnsafeInLog(character) ? "?" : character.ToString());
         return clean.ToString();
     }
 
     /// <summary>Returns the sender's name and address if the message contains them, otherwise its id.</summary>
     public static string NameOf(in MessageHeader header) =>
         header.Contact is { Name.Length: > 0 } contact
-            ? Shown($"{contact.Name} at {contact.Host}:{contact.Port}")
+            ? Sanitize($"{contact.Name} at {contact.Host}:{contact.Port}")
             : $"member {header.From}";
 
-    private static PeerRejection? ValidateUnknown(PeerOptions self, in MessageHeader header)
+    private static PeerRefusal? ValidateUnknown(PeerOptions self, in MessageHeader header)
     {
         if (header.From.IsNone || self.AcceptsUnknownPeers?.Invoke() != true)
         {
-            return new(PeerRefusal.NotAMember,
+            return new(RefusalKind.NotAMember,
                 $"{NameOf(header)} (member {header.From}) is not a known member of the cluster of {NameOf(self)}. "
                 + "It was removed, or not added yet. Otherwise, compare cluster.members.");
         }
 
         if (header.Contact is not { } contact)
         {
-            return new(PeerRefusal.NoContact, $"{NameOf(header)} does not report its address.");
+            return new(RefusalKind.NoContact, $"{NameOf(header)} does not report its address.");
         }
 
-        var rejection = self.IsVoting
+        var error = self.IsVoting
             ? PeerContact.Validate(new VotingMember(header.From, contact.Name, contact.Host, contact.Port, contact.BirthMs))
             : null;
-        if (rejection is null && !(PeerContact.IsHost(contact.Host) && contact.Port is > 0 and <= ushort.MaxValue))
+        if (error is null && !(PeerContact.IsHost(contact.Host) && contact.Port is > 0 and <= ushort.MaxValue))
         {
-            rejection = "its address is invalid";
+            error = "its address is invalid";
         }
 
-        return rejection is null ? null : new(PeerRefusal.Malformed, $"{NameOf(header)} cannot be answered: {rejection}.");
+        return error is null ? null : new(RefusalKind.Malformed, $"{NameOf(header)} cannot be answered: {error}.");
     }
 
     private static string NameOf(PeerOptions self) => self.Contact.Name;

@@ -23,7 +23,7 @@ internal static class PeerRouting
     public static bool IsReceiver(ActorPath path) => path.Elements is ["user", Election or Snapshots or Node];
 
     /// <summary>Wraps a received message in the type that its actor expects.</summary>
-    public static object Delivery(MemberId from, PeerMessage message, int sizeBytes = 0) => message is Consensus(var raft)
+    public static object ToActorMessage(MemberId from, PeerMessage message, int sizeBytes = 0) => message is Consensus(var raft)
         ? new ReceivedFromWire(raft) { SizeBytes = sizeBytes }
         : new FromPeer(from, message) { SizeBytes = sizeBytes };
 
@@ -31,7 +31,7 @@ internal static class PeerRouting
     /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for
     /// ballots, and for messages that leaders, candidates and new members send repeatedly. All other messages stay short.
     /// </summary>
-    public static bool StatesContact(PeerMessage message) =>
+    public static bool IncludesContact(PeerMessage message) =>
         message is Ballot or Greeting or Consensus { Message: Heartbeat or RequestVote or Introduction };
 
     private sealed record ReceivedFromWire(RaftMessage Message) : Received(Message), IFromWire

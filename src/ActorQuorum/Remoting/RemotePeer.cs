@@ -18,7 +18,7 @@ internal sealed class RemotePeer
     /// <exception cref="ArgumentException">The address is not host:port.</exception>
     public RemotePeer(ExtendedActorSystem system, in MessageHeader header, PeerAddress address)
     {
-        var at = HostAndPort.ParseDialled(address.Address);
+        var at = HostAndPort.ParseRemote(address.Address);
         (Id, Name) = (header.To, address.Name.Length > 0 ? address.Name : header.To.ToString());
         Address = new Address(system.Provider.DefaultAddress.Protocol, system.Name, at.UriHost, at.Port);
 
@@ -68,6 +68,6 @@ internal sealed class RemotePeer
             PeerRouting.Snapshots => _snapshots,
             _ => _node,
         };
-        receiver.Tell(new PeerEnvelope(PeerRouting.StatesContact(message) ? _fullHeader : _shortHeader, message), ActorRefs.NoSender);
+        receiver.Tell(new PeerEnvelope(PeerRouting.IncludesContact(message) ? _fullHeader : _shortHeader, message), ActorRefs.NoSender);
     }
 }

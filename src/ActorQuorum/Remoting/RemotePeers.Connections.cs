@@ -13,52 +13,52 @@ internal sealed partial class RemotePeers
     /// <summary>
     /// How often to reconnect to disconnected members. Raft messages also trigger a reconnect, but two followers may exchange none.
     /// </summary>
-    private static readonly TimeSpan s_callPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_reconnectPeriod = TimeSpan.FromSeconds(1);
 
     public bool Accept(in MessageHeader header)
     {
         var peer = _peers.GetValueOrDefault(header.From);
-        var rejection = PeerGate.Validate(_options, header, peer is not null);
-        if (rejection is null && peer is null) (peer, rejection) = AddUnknown(header);
-        if (rejection is not null)
+        var refusal = PeerGate.Validate(_options, header, peer is not null);
+        if (refusal is null && peer is null) (peer, refusal) = AddUnknown(header);
+        if (refusal is not null)
         {
-            LogRefusal(header, rejection);
+            LogRefusal(header, refusal);
             return false;
         }
 
-        if (peer!.Process != header.Process) OnProcess(peer, header.Process);
+        if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         return true;
     }
 
     /// <summary>Logs why a message was refused, once per member and reason within a period. All unknown senders count as one.</summary>
-    public void LogRefusal(in MessageHeader header, PeerRejection rejection)
+    public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
     {
         // In the constant election, a restarted node has a new id, so messages addressed to its old id are expected.
-        if (rejection.Reason == PeerRefusal.NoContact || (rejection.Reason == PeerRefusal.WrongReceiver && _options.IsVoting)) return;
-        var periods = rejection.Reason == PeerRefusal.Cluster ? LogThrottle.ForeignPeriods : 1;
+        if (refusal.Reason == RefusalKind.NoContact || (refusal.Reason == RefusalKind.WrongReceiver && _options.IsVoting)) return;
+        var periods = refusal.Reason == RefusalKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 
         // An attacker can use a different id in each message.
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
-        if (_throttle.Allows($"refused {sender} {rejection.Reason}", periods))
-            _logger.LogWarning("Messages from another node are refused ({Reason}): {Text}", rejection.Reason, rejection.Text);
+        if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
+            _logger.LogWarning("Messages from another node are refused ({Reason}): {Text}", refusal.Reason, refusal.Text);
     }
 
-    private (RemotePeer? Peer, PeerRejection? Refusal) AddUnknown(in MessageHeader header)
+    private (RemotePeer? Peer, PeerRefusal? Refusal) AddUnknown(in MessageHeader header)
     {
         var contact = header.Contact!;
-        var address = new PeerAddress(PeerGate.Shown(contact.Name), new HostAndPort(contact.Host, contact.Port).ToString());
+        var address = new PeerAddress(PeerGate.Sanitize(contact.Name), new HostAndPort(contact.Host, contact.Port).ToString());
         lock (_gate)
         {
             if (_peers.TryGetValue(header.From, out var known)) return (known, null);
             var unknown = _peers.Values.Where(peer => peer.IsUnknown).ToList();
             if (unknown.Count >= _options.UnknownPeerLimit)
             {
-                if (unknown.Find(peer => !peer.IsConnected) is not { } silent)
-                    return (null, new(PeerRefusal.Full,
+                if (unknown.Find(peer => !peer.IsConnected) is not { } evicted)
+                    return (null, new(RefusalKind.Full,
                         $"{PeerGate.NameOf(header)} was refused, "
                         + $"because {_options.UnknownPeerLimit} unknown nodes are already connected."));
-                _peers.TryRemove(silent.Id, out _);
-                Forget(silent);
+                _peers.TryRemove(evicted.Id, out _);
+                Forget(evicted);
             }
 
             var added = CreatePeer(header.From, address);
@@ -72,30 +72,30 @@ internal sealed partial class RemotePeers
     /// <summary>
     /// Reports a member's restart as a lost connection, because the previous process may have left messages unanswered.
     /// </summary>
-    private void OnProcess(RemotePeer peer, ulong process)
+    private void OnProcessChanged(RemotePeer peer, ulong process)
     {
         lock (_gate)
         {
-            if (peer.Process != 0 && peer.Process != process) TellLost(peer);
+            if (peer.Process != 0 && peer.Process != process) ReportLost(peer);
             peer.Process = process;
         }
     }
 
-    private void TellLost(RemotePeer peer) => _node.Tell(new PeerLost(peer.Id), ActorRefs.NoSender);
+    private void ReportLost(RemotePeer peer) => _node.Tell(new PeerLost(peer.Id), ActorRefs.NoSender);
 
-    private void OnEvent(AssociationEvent happened)
+    private void OnEvent(AssociationEvent change)
     {
         // If two members connect to each other simultaneously, Akka closes one of the connections. This does not count as a loss.
-        if (happened.IsInbound) return;
+        if (change.IsInbound) return;
         lock (_gate)
         {
-            if (happened is AssociatedEvent) _connected.Add(happened.RemoteAddress);
-            else _connected.Remove(happened.RemoteAddress);
+            if (change is AssociatedEvent) _connected.Add(change.RemoteAddress);
+            else _connected.Remove(change.RemoteAddress);
             foreach (var peer in _peers.Values)
             {
-                if (!peer.Address.Equals(happened.RemoteAddress)) continue;
-                if (happened is AssociatedEvent) OnConnected(peer);
-                else OnLost(peer, happened is AssociationErrorEvent failed ? ReasonOf(failed.Cause) : "it was closed");
+                if (!peer.Address.Equals(change.RemoteAddress)) continue;
+                if (change is AssociatedEvent) OnConnected(peer);
+                else OnLost(peer, change is AssociationErrorEvent failed ? GetReason(failed.Cause) : "it was closed");
             }
         }
     }
@@ -105,7 +105,7 @@ internal sealed partial class RemotePeers
         peer.IsConnected = true;
         if (peer.LoggedAsConnected == true || _isStopped) return;
         peer.LoggedAsConnected = true;
-        _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, TextOf(peer.Address));
+        _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, Format(peer.Address));
     }
 
     private void OnLost(RemotePeer peer, string reason)
@@ -114,34 +114,34 @@ internal sealed partial class RemotePeers
         (peer.IsConnected, peer.Process) = (false, 0);
 
         // Notify only after clearing IsConnected, so that the NodeActor does not retry its requests over the lost connection.
-        if (wasConnected) TellLost(peer);
+        if (wasConnected) ReportLost(peer);
         if (peer.LoggedAsConnected == false || _isStopped || !_throttle.Allows($"lost {peer.Id}")) return;
 
         // Members start one after another, so an unreachable member is normal at first.
         if (peer.LoggedAsConnected is null)
-            _logger.LogInformation("Member {Peer} at {Address} cannot be reached yet: {Reason}.", peer.Name, TextOf(peer.Address), reason);
+            _logger.LogInformation("Member {Peer} at {Address} cannot be reached yet: {Reason}.", peer.Name, Format(peer.Address), reason);
         else
-            _logger.LogWarning("The connection to member {Peer} at {Address} was lost: {Reason}.", peer.Name, TextOf(peer.Address), reason);
+            _logger.LogWarning("The connection to member {Peer} at {Address} was lost: {Reason}.", peer.Name, Format(peer.Address), reason);
         peer.LoggedAsConnected = false;
     }
 
     /// <summary>Greets the disconnected members and returns whether there were any. Unknown peers must reconnect on their own.</summary>
-    private bool CallAbsent()
+    private bool GreetDisconnected()
     {
-        var isAnyAbsent = false;
+        var isAnyDisconnected = false;
         foreach (var peer in _peers.Values)
         {
             if (peer.IsConnected || peer.IsThisNode || peer.IsUnknown) continue;
-            isAnyAbsent = true;
+            isAnyDisconnected = true;
             peer.Tell(Greeting.Instance);
         }
 
-        return isAnyAbsent;
+        return isAnyDisconnected;
     }
 
-    private static string ReasonOf(Exception cause) => PeerGate.Shown(cause.GetBaseException().Message).TrimEnd('.');
+    private static string GetReason(Exception cause) => PeerGate.Sanitize(cause.GetBaseException().Message).TrimEnd('.');
 
-    private static string TextOf(Address address) => $"{address.Host}:{address.Port}";
+    private static string Format(Address address) => $"{address.Host}:{address.Port}";
 
     /// <summary>Receives connection events from Akka.Remote, and keeps reconnecting to disconnected members.</summary>
     private sealed class ConnectionActor(RemotePeers peers) : UntypedActor, IWithTimers
@@ -152,14 +152,14 @@ internal sealed partial class RemotePeers
 
         protected override void OnReceive(object message)
         {
-            if (message is AssociationEvent happened) peers.OnEvent(happened);
+            if (message is AssociationEvent change) peers.OnEvent(change);
             var isConnectionLost = message is AssociationEvent { IsInbound: false } and not AssociatedEvent;
-            if (message is Greeting || (isConnectionLost && !Timers.IsTimerActive(Greeting.Instance))) Call();
+            if (message is Greeting || (isConnectionLost && !Timers.IsTimerActive(Greeting.Instance))) Reconnect();
         }
 
-        private void Call()
+        private void Reconnect()
         {
-            if (peers.CallAbsent()) Timers.StartSingleTimer(Greeting.Instance, Greeting.Instance, s_callPeriod);
+            if (peers.GreetDisconnected()) Timers.StartSingleTimer(Greeting.Instance, Greeting.Instance, s_reconnectPeriod);
         }
     }
 }

@@ -40,14 +40,14 @@ internal sealed partial class RemotePeers : IPeers
         _listener.Tell(Greeting.Instance, ActorRefs.NoSender);
     }
 
-    public int Known => _peers.Count;
+    public int PeerCount => _peers.Count;
 
     /// <summary>Starts accepting messages. The node's actors must already exist.</summary>
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
     public void Start(IActorRef node)
     {
         _node = node;
-        InboundPeers.Of(_system).Open(this);
+        InboundPeers.Get(_system).Open(this);
     }
 
     /// <summary>
@@ -57,7 +57,7 @@ internal sealed partial class RemotePeers : IPeers
     public void Stop()
     {
         _isStopped = true;
-        InboundPeers.Of(_system).Close();
+        InboundPeers.Get(_system).Close();
         _system.Stop(_listener);
     }
 
@@ -150,7 +150,7 @@ internal sealed partial class RemotePeers : IPeers
         _system.Scheduler.Advanced.ScheduleOnce(s_closeDelay, () => CloseUnused(former.Address));
         if (!former.IsConnected) return;
         former.IsConnected = false;
-        TellLost(former);
+        ReportLost(former);
     }
 
     private void CloseUnused(Address address)

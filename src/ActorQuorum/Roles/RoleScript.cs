@@ -7,7 +7,7 @@ internal sealed record RoleScript(string Name, string Path)
 {
     /// <summary>Creates a script, and checks that it can be run.</summary>
     /// <exception cref="UnusableScriptException">The script cannot be run. The message says why, and what to do.</exception>
-    public static RoleScript? Of(string name, string? path)
+    public static RoleScript? Create(string name, string? path)
     {
         if (path is null) return null;
         var full = System.IO.Path.GetFullPath(path);

@@ -16,10 +16,10 @@ internal sealed class RoleScripts
     private readonly Func<RoleScript, ScriptRole, Task> _run;
     private readonly ILogger _logger;
 
-    private ScriptRole? _wanted;
-    private ScriptRole? _ran;
+    private ScriptRole? _latestRole;
+    private ScriptRole? _lastRunRole;
     private Task _work = Task.CompletedTask;
-    private int _passedOver;
+    private int _skippedChanges;
     private bool _isWorking;
     private bool _isStopped;
 
@@ -39,25 +39,25 @@ internal sealed class RoleScripts
     /// <exception cref="UnusableScriptException">A script is missing or not executable.</exception>
     public static void Check(Configuration.RoleOptions options)
     {
-        _ = RoleScript.Of("on-leader", options.OnLeader);
-        _ = RoleScript.Of("on-follower", options.OnFollower);
+        _ = RoleScript.Create("on-leader", options.OnLeader);
+        _ = RoleScript.Create("on-follower", options.OnFollower);
     }
 
     /// <summary>Creates the runner for a node, and checks its scripts.</summary>
     /// <exception cref="UnusableScriptException">A script is missing or not executable.</exception>
-    public static RoleScripts Of(Configuration.RoleOptions options, string node, string cluster, TimeProvider time, ILogger logger)
+    public static RoleScripts Create(Configuration.RoleOptions options, string node, string cluster, TimeProvider time, ILogger logger)
     {
-        var run = new ScriptRun(node, cluster, options.Timeout, time, logger);
+        var run = new ScriptRunner(node, cluster, options.Timeout, time, logger);
         return new(
-            node, RoleScript.Of("on-leader", options.OnLeader), RoleScript.Of("on-follower", options.OnFollower),
+            node, RoleScript.Create("on-leader", options.OnLeader), RoleScript.Create("on-follower", options.OnFollower),
             run.RunAsync, logger);
     }
 
-    public void Hear(ScriptRole role)
+    public void ReportRole(ScriptRole role)
     {
         lock (_gate)
         {
-            if (!_isStopped) Want(role);
+            if (!_isStopped) Schedule(role);
         }
     }
 
@@ -71,49 +71,49 @@ internal sealed class RoleScripts
         {
             if (_isStopped) return _work;
             _isStopped = true;
-            if (_ran is { Leads: true } led) Want(new ScriptRole(false, "", (_wanted ?? led).Fence));
-            else _wanted = _ran;
+            if (_lastRunRole is { IsLeader: true } leaderRole) Schedule(new ScriptRole(false, "", (_latestRole ?? leaderRole).Fence));
+            else _latestRole = _lastRunRole;
             return _work;
         }
     }
 
-    private void Want(ScriptRole role)
+    private void Schedule(ScriptRole role)
     {
-        if (_isWorking && _wanted is { } waiting && waiting.IsChangeFrom(_ran) && role.IsChangeFrom(waiting)) _passedOver++;
-        _wanted = role;
-        if (_isWorking || !role.IsChangeFrom(_ran)) return;
+        if (_isWorking && _latestRole is { } waiting && waiting.IsChangeFrom(_lastRunRole) && role.IsChangeFrom(waiting)) _skippedChanges++;
+        _latestRole = role;
+        if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
 
         // This script runs even if the role changes again before a thread is free.
-        (_isWorking, _ran) = (true, role);
-        _work = Task.Run(() => Work(role));
+        (_isWorking, _lastRunRole) = (true, role);
+        _work = Task.Run(() => RunPendingAsync(role));
     }
 
-    private async Task Work(ScriptRole first)
+    private async Task RunPendingAsync(ScriptRole first)
     {
         for (ScriptRole? role = first; role is not null; role = Next())
         {
-            if ((role.Leads ? _onLeader : _onFollower) is { } script) await Run(script, role).ConfigureAwait(false);
+            if ((role.IsLeader ? _onLeader : _onFollower) is { } script) await RunAsync(script, role).ConfigureAwait(false);
         }
     }
 
     private ScriptRole? Next()
     {
-        int passedOver;
+        int skippedChanges;
         ScriptRole? next;
         lock (_gate)
         {
-            (passedOver, _passedOver) = (_passedOver, 0);
-            _isWorking = _wanted is not null && _wanted.IsChangeFrom(_ran);
-            next = _isWorking ? _ran = _wanted : null;
+            (skippedChanges, _skippedChanges) = (_skippedChanges, 0);
+            _isWorking = _latestRole is not null && _latestRole.IsChangeFrom(_lastRunRole);
+            next = _isWorking ? _lastRunRole = _latestRole : null;
         }
 
-        if (passedOver > 0)
+        if (skippedChanges > 0)
             _logger.LogWarning(
-                "{Node} changed its role {Count} more times while a script ran. Only the latest role counts", _node, passedOver);
+                "{Node} changed its role {Count} more times while a script ran. Only the latest role counts", _node, skippedChanges);
         return next;
     }
 
-    private async Task Run(RoleScript script, ScriptRole role)
+    private async Task RunAsync(RoleScript script, ScriptRole role)
     {
         try
         {

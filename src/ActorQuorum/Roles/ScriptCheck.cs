@@ -17,11 +17,11 @@ internal static partial class ScriptCheck
             return "does not exist, or this user cannot see it: "
                 + "correct the path (relative paths start at the current directory), or create the file.";
         if (OperatingSystem.IsWindows()) return null;
-        return Access(path, ExecuteAccess) == 0 ? WhyUnreadable(path) : $"is not executable for this user: chmod +x '{path}'";
+        return Access(path, ExecuteAccess) == 0 ? ValidateInterpreter(path) : $"is not executable for this user: chmod +x '{path}'";
     }
 
     /// <summary>Checks the first line, because the kernel cannot start a text file whose interpreter is missing.</summary>
-    private static string? WhyUnreadable(string path)
+    private static string? ValidateInterpreter(string path)
     {
         if (ReadHead(path) is not { } head) return null;
         if (head.Length == 0) return "is empty: add the commands to run.";

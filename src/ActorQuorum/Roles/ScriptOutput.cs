@@ -9,21 +9,21 @@ namespace ActorQuorum.Roles;
 internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
 {
     /// <summary>The maximum number of bytes logged per line.</summary>
-    public const int LineBytes = 1000;
+    public const int MaxLineBytes = 1000;
 
     /// <summary>The number of lines that can be logged before the rate limit applies.</summary>
     public const int BurstLines = 100;
 
     public const int LinesPerSecond = 20;
 
-    private readonly byte[] _line = new byte[LineBytes];
+    private readonly byte[] _line = new byte[MaxLineBytes];
     private int _lineBytes;
-    private long _cutBytes;
+    private long _truncatedBytes;
     private double _allowance = BurstLines;
     private long _allowanceAt = time.GetTimestamp();
-    private long _leftOut;
+    private long _droppedLines;
 
-    public void Take(ReadOnlySpan<byte> bytes)
+    public void Write(ReadOnlySpan<byte> bytes)
     {
         while (bytes.IndexOf((byte)'\n') is >= 0 and var end)
         {
@@ -39,30 +39,30 @@ internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
     public void End()
     {
         if (_lineBytes > 0) EndLine();
-        ReportLeftOut();
+        ReportDroppedLines();
     }
 
     private void Append(ReadOnlySpan<byte> bytes)
     {
-        var kept = Math.Min(bytes.Length, LineBytes - _lineBytes);
+        var kept = Math.Min(bytes.Length, MaxLineBytes - _lineBytes);
         bytes[..kept].CopyTo(_line.AsSpan(_lineBytes));
         _lineBytes += kept;
-        _cutBytes += bytes.Length - kept;
+        _truncatedBytes += bytes.Length - kept;
     }
 
     private void EndLine()
     {
         if (IsAllowed())
         {
-            ReportLeftOut();
-            write(Shown(_line.AsSpan(0, _lineBytes)) + (_cutBytes > 0 ? $" … ({_cutBytes} more bytes)" : ""));
+            ReportDroppedLines();
+            write(Sanitize(_line.AsSpan(0, _lineBytes)) + (_truncatedBytes > 0 ? $" … ({_truncatedBytes} more bytes)" : ""));
         }
         else
         {
-            _leftOut++;
+            _droppedLines++;
         }
 
-        (_lineBytes, _cutBytes) = (0, 0);
+        (_lineBytes, _truncatedBytes) = (0, 0);
     }
 
     private bool IsAllowed()
@@ -75,14 +75,14 @@ internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
         return true;
     }
 
-    private void ReportLeftOut()
+    private void ReportDroppedLines()
     {
-        if (_leftOut > 0) write($"… ({_leftOut} lines left out: the script prints more than {LinesPerSecond} lines per second)");
-        _leftOut = 0;
+        if (_droppedLines > 0) write($"… ({_droppedLines} lines left out: the script prints more than {LinesPerSecond} lines per second)");
+        _droppedLines = 0;
     }
 
     /// <summary>Replaces control characters, so that a terminal does not interpret them.</summary>
-    private static string Shown(ReadOnlySpan<byte> line)
+    private static string Sanitize(ReadOnlySpan<byte> line)
     {
         var text = Encoding.UTF8.GetString(line).TrimEnd('\r').Replace('\t', ' ');
         return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? '\ufffd' : c)) : text;

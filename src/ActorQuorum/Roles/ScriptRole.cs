@@ -14,23 +14,23 @@ internal readonly record struct Fence(long Number, ulong? Formation)
 
     private string Text => Number.ToString(CultureInfo.InvariantCulture);
 
-    public static Fence OfTerm(long term) => new(term, null);
+    public static Fence FromTerm(long term) => new(term, null);
 
-    public static Fence OfEpoch(ulong formation, long epoch) => new(epoch, formation);
+    public static Fence FromEpoch(ulong formation, long epoch) => new(epoch, formation);
 
     public override string ToString() => Formation is null ? $"term {Text}" : $"epoch {Text}";
 }
 
 /// <summary>The role of a node, as scripts see it.</summary>
-/// <param name="Leads">Whether this node is the leader.</param>
+/// <param name="IsLeader">Whether this node is the leader.</param>
 /// <param name="Leader">The leader's name; empty if it is unknown.</param>
 /// <param name="Fence">The latest fencing token that the node has seen.</param>
-internal sealed record ScriptRole(bool Leads, string Leader, Fence Fence)
+internal sealed record ScriptRole(bool IsLeader, string Leader, Fence Fence)
 {
     /// <summary>
     /// The fence at the start of this leadership. In the constant election, the fence can increase without a change of leader.
     /// </summary>
-    public Fence BeganUnder { get; init; } = Fence;
+    public Fence InitialFence { get; init; } = Fence;
 
     /// <summary>Whether a script must run for this role.</summary>
     /// <param name="before">The role for which a script last ran, or null if no script has run yet.</param>
@@ -40,6 +40,6 @@ internal sealed record ScriptRole(bool Leads, string Leader, Fence Fence)
     /// Nor does a script run when a follower's leader changes, or before a new node has learned of a leader.
     /// </remarks>
     public bool IsChangeFrom(ScriptRole? before) => before is null
-        ? Leads || Leader.Length > 0
-        : Leads != before.Leads || (Leads && BeganUnder != before.BeganUnder);
+        ? IsLeader || Leader.Length > 0
+        : IsLeader != before.IsLeader || (IsLeader && InitialFence != before.InitialFence);
 }

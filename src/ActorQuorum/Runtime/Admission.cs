@@ -7,7 +7,7 @@ internal sealed class Admission(int maxRequests, long maxBytes)
     private long _bytes;
 
     /// <summary>Returns a permit to dispose when the request completes, or null if a limit has been reached.</summary>
-    public Place? TryEnter(int sizeBytes, out string? why)
+    public Permit? TryEnter(int sizeBytes, out string? why)
     {
         var requests = Interlocked.Increment(ref _requests);
         var bytes = Interlocked.Add(ref _bytes, sizeBytes);
@@ -25,7 +25,7 @@ internal sealed class Admission(int maxRequests, long maxBytes)
         Interlocked.Add(ref _bytes, -sizeBytes);
     }
 
-    internal readonly struct Place(Admission admission, int sizeBytes) : IDisposable
+    internal readonly struct Permit(Admission admission, int sizeBytes) : IDisposable
     {
         public void Dispose() => admission.Leave(sizeBytes);
     }

@@ -23,11 +23,11 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
     /// <summary>Completes with the answer, or faults with a <see cref="QuorumException"/>.</summary>
     public Task<LocalAnswer> Task => _answer.Task;
 
-    public LinkedListNode<LocalRequest>? Place { get; set; }
+    public LinkedListNode<LocalRequest>? ListNode { get; set; }
 
     public void Send(Request request, NodeActors actors, CancellationToken cancellationToken)
     {
-        actors.Take(request);
+        actors.Submit(request);
         if (cancellationToken.CanBeCanceled)
             _cancellation = cancellationToken.UnsafeRegister((_, token) => Cancel(actors, request, token), null);
     }
@@ -43,15 +43,15 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
         Complete(new(result, null, null));
     }
 
-    public void Show(IStateView view) => Complete(new(null, view, null));
+    public void AnswerFrom(IStateView view) => Complete(new(null, view, null));
 
     public void Fail(QuorumError error, string message) => Complete(new(null, null, new(error, message)));
 
     /// <summary>Completes the task. The caller's continuation runs inline only if the request is batched.</summary>
     public void Deliver(in LocalAnswer answer)
     {
-        var isTaken = answer.Error is { } error ? _answer.TrySetException(error) : _answer.TrySetResult(answer);
-        if (!isTaken) ReturnMemory();
+        var isDelivered = answer.Error is { } error ? _answer.TrySetException(error) : _answer.TrySetResult(answer);
+        if (!isDelivered) ReturnMemory();
     }
 
     public void Dispose()
@@ -69,7 +69,7 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
 
     private void Cancel(NodeActors actors, Request request, CancellationToken cancellationToken)
     {
-        actors.Forget(request);
+        actors.Cancel(request);
         _answer.TrySetCanceled(cancellationToken);
     }
 

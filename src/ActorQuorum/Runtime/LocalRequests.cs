@@ -8,15 +8,15 @@ internal sealed class LocalRequests
 
     public void Add(LocalRequest request)
     {
-        lock (_gate) request.Place = _open.AddLast(request);
+        lock (_gate) request.ListNode = _open.AddLast(request);
     }
 
     public void Remove(LocalRequest request)
     {
         lock (_gate)
         {
-            if (request.Place is { } place) _open.Remove(place);
-            request.Place = null;
+            if (request.ListNode is { } node) _open.Remove(node);
+            request.ListNode = null;
         }
     }
 

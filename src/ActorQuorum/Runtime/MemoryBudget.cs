@@ -7,7 +7,7 @@ namespace ActorQuorum.Runtime;
 /// Limits the memory used for clients: their requests, answers being computed, and answers that they have not read yet. Part of
 /// the budget is reserved for small allocations, so that slow readers of large answers cannot starve other clients.
 /// </summary>
-internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
+internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 {
     /// <summary>Answers up to this size are not counted, because the limit on concurrent calls already bounds them.</summary>
     public const int SmallBytes = 16 << 10;
@@ -35,7 +35,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
     public long TakenBytes => Interlocked.Read(ref _takenBytes);
 
     /// <summary>The budget of a node: <c>limits.client-memory</c>, but at most a quarter of the memory that this process can use.</summary>
-    public static MemoryBudget Of(LimitOptions limits) =>
+    public static MemoryBudget Create(LimitOptions limits) =>
         new(Math.Min(limits.ClientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
 
     public bool TryTake(long sizeBytes)
@@ -47,7 +47,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
             var seen = Interlocked.CompareExchange(ref _takenBytes, taken + sizeBytes, taken);
             if (seen == taken)
             {
-                if (whole is null || whole.TryTake(sizeBytes)) return true;
+                if (parent is null || parent.TryTake(sizeBytes)) return true;
                 Interlocked.Add(ref _takenBytes, -sizeBytes);
                 return false;
             }
@@ -61,7 +61,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? whole = null)
     public void Return(long sizeBytes)
     {
         Interlocked.Add(ref _takenBytes, -sizeBytes);
-        whole?.Return(sizeBytes);
+        parent?.Return(sizeBytes);
     }
 
     public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(sizeBytes);

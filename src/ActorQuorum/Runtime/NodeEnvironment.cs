@@ -24,7 +24,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         _system = system;
         _peers = new(
             system, peers with { AcceptsUnknownPeers = MayNotKnowItsLeader }, services.Loggers.CreateLogger("ActorQuorum.Transport"));
-        Actors = new(system, services.Time, Lifetime, StartDisk) { DispatcherOf = NodeDispatchers.Of };
+        Actors = new(system, services.Time, Lifetime, StartDisk) { GetDispatcher = NodeDispatchers.GetPath };
     }
 
     public NodeLifetime Lifetime { get; } = new();

@@ -62,28 +62,28 @@ internal sealed partial class NodeInstance
     public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)
     {
         ThrowIfStopped();
-        var taken = new TaskCompletionSource<SnapshotExport>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = new TaskCompletionSource<SnapshotExport>(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = new ExportRequest(
             export =>
             {
                 // The caller may have stopped waiting.
-                if (!taken.TrySetResult(export)) export.Dispose();
+                if (!result.TrySetResult(export)) export.Dispose();
             },
             (error, why) =>
             {
-                _services.Tally.Failed(error);
-                taken.TrySetException(new QuorumException(error, why));
+                _services.Tally.RecordFailure(error);
+                result.TrySetException(new QuorumException(error, why));
             });
         Actors.Export(request);
-        using var givenUp = cancellationToken.UnsafeRegister(
+        using var registration = cancellationToken.UnsafeRegister(
             _ =>
             {
-                if (taken.TrySetCanceled(cancellationToken)) Actors.Forget(request);
+                if (result.TrySetCanceled(cancellationToken)) Actors.Cancel(request);
             },
             null);
-        await Task.WhenAny(taken.Task, Completion).ConfigureAwait(false);
-        if (IsOver) taken.TrySetException(Refusal("the node stopped before the snapshot was taken"));
-        return await taken.Task.ConfigureAwait(false);
+        await Task.WhenAny(result.Task, Completion).ConfigureAwait(false);
+        if (HasEnded) result.TrySetException(Refusal("the node stopped before the snapshot was taken"));
+        return await result.Task.ConfigureAwait(false);
     }
 
     /// <summary>Hands over leadership, if a follower can catch up in time.</summary>
@@ -102,11 +102,11 @@ internal sealed partial class NodeInstance
         try
         {
             // Keep asking, because the core gives up after one election timeout, or immediately if no follower is suitable.
-            var givenUp = Task.Delay(timeout, _services.Time);
-            while (Status.Role == Role.Leader && !givenUp.IsCompleted && !Completion.IsCompleted)
+            var deadline = Task.Delay(timeout, _services.Time);
+            while (Status.Role == Role.Leader && !deadline.IsCompleted && !Completion.IsCompleted)
             {
                 Actors.HandOver(successor);
-                await Task.WhenAny(handedOver.Task, Completion, givenUp, Task.Delay(s_handOverPeriod, _services.Time))
+                await Task.WhenAny(handedOver.Task, Completion, deadline, Task.Delay(s_handOverPeriod, _services.Time))
                     .ConfigureAwait(false);
             }
 
@@ -125,12 +125,12 @@ internal sealed partial class NodeInstance
 
     private void ThrowIfStopped()
     {
-        if (IsOver) throw Refusal("the node has stopped");
+        if (HasEnded) throw Refusal("the node has stopped");
     }
 
     /// <summary>
     /// Returns the error for a request that was not started. During a restart, the error asks the caller to retry.
     /// </summary>
-    private QuorumException Refusal(string afterTheLast) =>
-        _reason is { Error: not QuorumError.Stopped } reason ? new(reason.Error, reason.Text) : new(QuorumError.Stopped, afterTheLast);
+    private QuorumException Refusal(string stoppedMessage) =>
+        _reason is { Error: not QuorumError.Stopped } reason ? new(reason.Error, reason.Text) : new(QuorumError.Stopped, stoppedMessage);
 }

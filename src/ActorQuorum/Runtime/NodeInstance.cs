@@ -25,14 +25,14 @@ internal sealed partial class NodeInstance
     private readonly NodeServices _services;
     private readonly NodeEnvironment _environment;
     private readonly NodeStorage _storage;
-    private readonly StartedAuth _auth;
+    private readonly StartupAuthGuard _auth;
     private readonly KeyValueStore _store;
     private readonly Lock _endGate = new();
     private volatile ShutdownReason? _reason;
     private Task? _ending;
 
     private NodeInstance(
-        NodeServices services, NodeEnvironment environment, NodeActors actors, NodeStorage storage, KeyValueStore store, StartedAuth auth)
+        NodeServices services, NodeEnvironment environment, NodeActors actors, NodeStorage storage, KeyValueStore store, StartupAuthGuard auth)
     {
         _auth = auth;
         _services = services;
@@ -51,9 +51,9 @@ internal sealed partial class NodeInstance
     public Task Completion => _environment.Lifetime.Completion;
 
     /// <summary>The users and roles that the node has applied.</summary>
-    public AuthState Auth => _auth.At(_services.Tally.AppliedIndex);
+    public AuthState Auth => _auth.GetState(_services.Tally.AppliedIndex);
 
-    public bool IsOver => _environment.Lifetime.IsOver;
+    public bool HasEnded => _environment.Lifetime.HasEnded;
 
     /// <summary>The node's status. During shutdown, the node reports itself as a follower without a leader.</summary>
     public NodeStatus Status
@@ -61,7 +61,7 @@ internal sealed partial class NodeInstance
         get
         {
             var status = Actors.View.Status;
-            return _reason is null && !IsOver ? status : status with { Role = Role.Follower, Leader = MemberId.None };
+            return _reason is null && !HasEnded ? status : status with { Role = Role.Follower, Leader = MemberId.None };
         }
     }
 
@@ -69,10 +69,10 @@ internal sealed partial class NodeInstance
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
     /// <param name="changed">Called when a role or a member's name has changed.</param>
     /// <param name="repair">Called when the node's state is damaged.</param>
-    /// <param name="isNext">Whether the new instance replaces an earlier one in this process.</param>
+    /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<NodeInstance> StartAsync(
-        NodeServices services, Action changed, Action repair, bool isNext, CancellationToken cancellationToken)
+        NodeServices services, Action changed, Action repair, bool isRestart, CancellationToken cancellationToken)
     {
         var (options, loggers, logger) = (services.Options, services.Loggers, services.Logger);
         var configured = NodeIdentity.Find(services.Files, options);
@@ -81,10 +81,10 @@ internal sealed partial class NodeInstance
             QuotaBytes = options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes,
         };
         var storage = NodeStorage.Open(
-            services.Files, options, configured, () => QuorumNode.NewIncarnation(services.Time), machine, isNext);
-        var identity = NodeIdentity.In(configured, storage);
+            services.Files, options, configured, () => QuorumNode.NewIncarnation(services.Time), machine, isRestart);
+        var identity = NodeIdentity.FromStorage(configured, storage);
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
-        if (options.Storage == StorageKind.Disk && PrivateFiles.FindExposure(options.DataDirectory) is { } exposure)
+        if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);
         var waitsForItsCluster = storage is { IsReset: true, Durable.State.Proven: false } && !identity.IsJoining;
         if (waitsForItsCluster) logger.LogWarning("{Node} was reset: {Reason}", options.Name, ResetAdvice);
@@ -92,7 +92,7 @@ internal sealed partial class NodeInstance
         try
         {
             environment = await NodeEnvironment.StartAsync(services, identity, storage, cancellationToken).ConfigureAwait(false);
-            var setup = SetupOf(services, identity, storage, machine, environment.Peers, changed, repair);
+            var setup = CreateSetup(services, identity, storage, machine, environment.Peers, changed, repair);
             var actors = NodeActors.Start(environment.Actors, setup);
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
@@ -110,20 +110,20 @@ internal sealed partial class NodeInstance
     }
 
     /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>
-    public void BeginToEnd(ShutdownReason reason)
+    public void BeginShutdown(ShutdownReason reason)
     {
         _reason = reason;
         Actors.View.Silence();
-        _store.Watches.End();
+        _store.Watches.Stop();
     }
 
     /// <summary>Refuses new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
-    public Task EndAsync(ShutdownReason reason)
+    public Task ShutDownAsync(ShutdownReason reason)
     {
-        lock (_endGate) return _ending ??= End(reason);
+        lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
     }
 
-    private static NodeSetup SetupOf(
+    private static NodeSetup CreateSetup(
         NodeServices services, ClusterIdentity identity, NodeStorage storage, KeyValueStore machine, IPeers peers,
         Action changed, Action repair)
     {
@@ -141,7 +141,7 @@ internal sealed partial class NodeInstance
             Durable = storage.Durable,
             Log = storage.Log,
             Snapshots = storage.Snapshots,
-            Snapshot = options.Snapshot.Within(machine.QuotaBytes),
+            Snapshot = options.Snapshot.LimitToQuota(machine.QuotaBytes),
             Compaction = options.Compaction,
             CheckInterval = options.Log.CheckInterval,
             Repair = repair,
@@ -162,23 +162,23 @@ internal sealed partial class NodeInstance
         };
     }
 
-    private async Task End(ShutdownReason reason)
+    private async Task ShutDownCoreAsync(ShutdownReason reason)
     {
-        BeginToEnd(reason);
+        BeginShutdown(reason);
         Actors.StopClock();
 
         // If the node has failed, fail its requests now, because the remaining steps may block on a hung disk.
-        if (IsOver) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
-        else await RunToEndAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
+        if (HasEnded) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
+        else await StopActorAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
         _environment.Disconnect();
-        if (!IsOver) await RunToEndAsync(Actors.StopStorage).ConfigureAwait(false);
+        if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
         _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         _storage.Log.Dispose();
         _storage.Dispose();
     }
 
-    private async Task RunToEndAsync(Action<Action> begin)
+    private async Task StopActorAsync(Action<Action> begin)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         begin(() => ended.TrySetResult());

@@ -14,7 +14,7 @@ internal sealed record NodeServices(NodeOptions Options, ILoggerFactory Loggers,
 
     public NodeTally Tally { get; } = new();
 
-    public MemoryBudget Memory { get; } = MemoryBudget.Of(Options.Limits);
+    public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits);
 
     public IFileSystem Files { get; } = new LocalFileSystem();
 

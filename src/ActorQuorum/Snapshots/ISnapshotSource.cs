@@ -13,5 +13,5 @@ internal interface ISnapshotSource
     void Read(Span<byte> into);
 
     /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>
-    SnapshotDamagedException Damaged(string what);
+    SnapshotDamagedException Damaged(string problem);
 }

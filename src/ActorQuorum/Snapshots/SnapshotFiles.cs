@@ -5,7 +5,7 @@ using ActorQuorum.Log;
 
 namespace ActorQuorum.Snapshots;
 
-internal sealed record SnapshotFile(string Path, SnapshotHead Head, long SizeBytes);
+internal sealed record SnapshotFile(string Path, SnapshotHeader Header, long SizeBytes);
 
 /// <summary>
 /// Manages the snapshots in a data directory (docs/storage.md, "A snapshot"). A file gets its final name only when it is complete and
@@ -23,7 +23,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public SnapshotFile? Newest => _newest;
 
     /// <summary>The error of the newest snapshot that <see cref="Restore"/> skipped as damaged, or null.</summary>
-    public SnapshotDamagedException? PassedOver { get; private set; }
+    public SnapshotDamagedException? SkippedDamage { get; private set; }
 
     public IFileSystem Files { get; } = files;
 
@@ -32,7 +32,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public ulong ClusterId { get; } = clusterId;
 
     /// <summary>Returns the path of the snapshot with this last index. The index is zero-padded, so that names sort in order.</summary>
-    public string PathOf(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
+    public string GetPath(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
 
     /// <summary>
     /// Reads the newest valid snapshot into a state machine. Deletes incomplete files from a crash, and skips damaged snapshots. The caller
@@ -45,7 +45,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         Files.CreateDirectory(Directory);
         // The previous process may have crashed between renaming a file and flushing the directory.
         Files.FlushDirectory(Directory);
-        foreach (string path in NewestFirst(notes))
+        foreach (string path in ListNewestFirst(notes))
         {
             try
             {
@@ -54,7 +54,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             }
             catch (SnapshotDamagedException damage)
             {
-                PassedOver ??= damage;
+                SkippedDamage ??= damage;
                 notes.Add($"Skipped a damaged snapshot. The node tries an older one. {damage.Message}");
             }
         }
@@ -62,12 +62,12 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return _newest;
     }
 
-    public string AsideOf(long index) => PathOf(index) + SegmentFile.AsideSuffix;
+    public string GetTempPath(long index) => GetPath(index) + SegmentFile.TempSuffix;
 
-    public SnapshotWriter Begin(SnapshotHead head)
+    public SnapshotWriter Begin(SnapshotHeader header)
     {
-        Files.Delete(AsideOf(head.Metadata.Index));
-        return new SnapshotWriter(Files.Open(AsideOf(head.Metadata.Index), create: true), head);
+        Files.Delete(GetTempPath(header.Metadata.Index));
+        return new SnapshotWriter(Files.Open(GetTempPath(header.Metadata.Index), create: true), header);
     }
 
     /// <summary>Deletes the newest snapshot unless it is being read. An in-memory node needs a snapshot only while sending it.</summary>
@@ -83,7 +83,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>Returns the path of a snapshot that is being received from the leader.</summary>
-    public string PartOf(ulong transfer) =>
+    public string GetPartPath(ulong transfer) =>
         Path.Combine(Directory, transfer.ToString("x16", CultureInfo.InvariantCulture) + PartSuffix);
 
     public void DeleteParts(string? except)
@@ -99,18 +99,18 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// Durably renames a complete, flushed snapshot to its final name. If an equally new or newer snapshot already exists, deletes the
     /// file instead. Returns the newest snapshot.
     /// </summary>
-    public SnapshotFile Place(SnapshotHead head, string aside, long sizeBytes)
+    public SnapshotFile Commit(SnapshotHeader header, string tempPath, long sizeBytes)
     {
-        if (_newest is { } newest && newest.Head.Metadata.Index >= head.Metadata.Index)
+        if (_newest is { } newest && newest.Header.Metadata.Index >= header.Metadata.Index)
         {
-            Files.Delete(aside);
+            Files.Delete(tempPath);
             return newest;
         }
 
-        string path = PathOf(head.Metadata.Index);
-        Files.Rename(aside, path);
+        string path = GetPath(header.Metadata.Index);
+        Files.Rename(tempPath, path);
         Files.FlushDirectory(Directory);
-        return _newest = new SnapshotFile(path, head, sizeBytes);
+        return _newest = new SnapshotFile(path, header, sizeBytes);
     }
 
     /// <summary>
@@ -128,7 +128,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             foreach (string name in _newest is null ? [] : Files.List(Directory))
             {
                 string path = Path.Combine(Directory, name);
-                if (IndexOf(name) is null || path == _newest!.Path || _readers.ContainsKey(path))
+                if (ParseIndex(name) is null || path == _newest!.Path || _readers.ContainsKey(path))
                     continue;
                 Files.Delete(path);
                 isChanged = true;
@@ -164,23 +164,23 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         }
     }
 
-    private static long? IndexOf(string name) =>
+    private static long? ParseIndex(string name) =>
         name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out long index) && index > 0
             ? index
             : null;
 
-    private List<string> NewestFirst(ICollection<string> notes)
+    private List<string> ListNewestFirst(ICollection<string> notes)
     {
         var found = new List<string>();
         foreach (string name in Files.List(Directory))
         {
             string path = Path.Combine(Directory, name);
-            if (IndexOf(name) is not null)
+            if (ParseIndex(name) is not null)
             {
                 found.Add(path);
             }
-            else if (name.EndsWith(SegmentFile.AsideSuffix, StringComparison.Ordinal))
+            else if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal))
             {
                 Files.Delete(path);
                 notes.Add($"Deleted {path}, an incomplete file left by a crash.");
@@ -197,19 +197,19 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         IFile file = Files.Open(path, create: false);
         long sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: false);
-        if (reader.Head.ClusterId != ClusterId)
+        if (reader.Header.ClusterId != ClusterId)
         {
             throw new DataDirectoryException(
-                $"{path} is a snapshot of cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {ClusterId:x16}. "
+                $"{path} is a snapshot of cluster {reader.Header.ClusterId:x16}, but this node belongs to cluster {ClusterId:x16}. "
                 + "Move the file away. Nothing was changed.");
         }
 
-        if (PathOf(reader.Head.Metadata.Index) != path)
-            throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Head.Metadata.Index}");
+        if (GetPath(reader.Header.Metadata.Index) != path)
+            throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
         IStateRestore restore = machine.BeginRestore();
         restore.Read(reader);
         reader.Finish();
         restore.Install();
-        return new SnapshotFile(path, reader.Head, sizeBytes);
+        return new SnapshotFile(path, reader.Header, sizeBytes);
     }
 }

@@ -4,15 +4,15 @@ namespace ActorQuorum.Snapshots;
 internal static class SnapshotFormat
 {
     /// <summary>The size of a block's length and CRC.</summary>
-    public const int BlockHeadBytes = 8;
+    public const int BlockHeaderBytes = 8;
 
     /// <summary>The block size is limited because a reader holds a whole block in memory to verify it.</summary>
-    public const int LargestBlockBytes = 1 << 20;
+    public const int MaxBlockBytes = 1 << 20;
 
     public const int BlockBytes = 256 << 10;
 
     /// <summary>The size of the trailer: a zero block length, a CRC and the length of the whole file.</summary>
-    public const int EndBytes = 16;
+    public const int TrailerBytes = 16;
 
     /// <summary>
     /// The file is zero-padded to a multiple of this size before the hash is appended. etcd clients rely on that to detect the hash.
@@ -22,6 +22,6 @@ internal static class SnapshotFormat
     /// <summary>The size of the SHA-256 hash.</summary>
     public const int HashBytes = 32;
 
-    public static long LengthOf(long blocksEnd) =>
-        ((blocksEnd + EndBytes + Alignment - 1) / Alignment * Alignment) + HashBytes;
+    public static long GetFileLength(long blocksEnd) =>
+        ((blocksEnd + TrailerBytes + Alignment - 1) / Alignment * Alignment) + HashBytes;
 }

@@ -15,8 +15,8 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     private readonly IncrementalHash? _hash;
     private byte[] _block = [];
     private int _filled;
-    private int _taken;
-    private long _at;
+    private int _consumed;
+    private long _offset;
     private uint _crc;
     private bool _isAtEnd;
 
@@ -24,31 +24,31 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     public SnapshotReader(IFile file, string path, bool withHash)
     {
         (_file, _path) = (file, path);
-        Head = ReadHead(file, path, out byte[] bytes);
+        Header = ReadHeader(file, path, out byte[] bytes);
         _hash = withHash ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
         _hash?.AppendData(bytes);
         _crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - sizeof(uint)));
-        _at = bytes.Length;
+        _offset = bytes.Length;
     }
 
-    public SnapshotHead Head { get; }
+    public SnapshotHeader Header { get; }
 
-    public long MaxRemainingBytes => _file.Length - _at + _filled - _taken;
+    public long MaxRemainingBytes => _file.Length - _offset + _filled - _consumed;
 
     public void Read(Span<byte> into)
     {
         while (!into.IsEmpty)
         {
-            if (_taken == _filled && !NextBlock())
+            if (_consumed == _filled && !NextBlock())
                 throw Damaged("the state is incomplete");
-            ReadOnlySpan<byte> given = _block.AsSpan(_taken, Math.Min(into.Length, _filled - _taken));
-            given.CopyTo(into);
-            _taken += given.Length;
-            into = into[given.Length..];
+            ReadOnlySpan<byte> slice = _block.AsSpan(_consumed, Math.Min(into.Length, _filled - _consumed));
+            slice.CopyTo(into);
+            _consumed += slice.Length;
+            into = into[slice.Length..];
         }
     }
 
-    public SnapshotDamagedException Damaged(string what) => new(_path, _at, what);
+    public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
 
     /// <summary>Skips the rest of the state, but still verifies its checksums.</summary>
     public void Skip()
@@ -57,18 +57,18 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         {
         }
 
-        _taken = _filled;
+        _consumed = _filled;
     }
 
     /// <summary>Checks that the state ends here and that the file is complete. Also checks the hash, if requested.</summary>
     public void Finish()
     {
-        if (_taken < _filled || (!_isAtEnd && NextBlock()))
+        if (_consumed < _filled || (!_isAtEnd && NextBlock()))
             throw Damaged("there are unexpected bytes after the state");
         if (_hash is null)
             return;
-        Span<byte> stated = stackalloc byte[SnapshotFormat.HashBytes];
-        if (_file.Read(_file.Length - SnapshotFormat.HashBytes, stated) < stated.Length || !stated.SequenceEqual(_hash.GetHashAndReset()))
+        Span<byte> stored = stackalloc byte[SnapshotFormat.HashBytes];
+        if (_file.Read(_file.Length - SnapshotFormat.HashBytes, stored) < stored.Length || !stored.SequenceEqual(_hash.GetHashAndReset()))
             throw Damaged("its SHA-256 does not match");
     }
 
@@ -83,51 +83,51 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     {
         if (_isAtEnd)
             return false;
-        Span<byte> head = stackalloc byte[SnapshotFormat.BlockHeadBytes];
-        if (_file.Read(_at, head) < head.Length)
+        Span<byte> header = stackalloc byte[SnapshotFormat.BlockHeaderBytes];
+        if (_file.Read(_offset, header) < header.Length)
             throw Damaged("the file ends too early");
-        int length = BinaryPrimitives.ReadInt32LittleEndian(head);
+        int length = BinaryPrimitives.ReadInt32LittleEndian(header);
         if (length == 0)
-            return CheckEnd(head);
-        if (length < 0 || length > SnapshotFormat.LargestBlockBytes)
-            throw Damaged($"a block has a length of {length} bytes, but the limit is {SnapshotFormat.LargestBlockBytes}");
-        if (length > _file.Length - _at - head.Length)
-            throw Damaged($"a block has a length of {length} bytes, but only {_file.Length - _at - head.Length} follow");
+            return CheckTrailer(header);
+        if (length < 0 || length > SnapshotFormat.MaxBlockBytes)
+            throw Damaged($"a block has a length of {length} bytes, but the limit is {SnapshotFormat.MaxBlockBytes}");
+        if (length > _file.Length - _offset - header.Length)
+            throw Damaged($"a block has a length of {length} bytes, but only {_file.Length - _offset - header.Length} follow");
         if (_block.Length < length)
             _block = new byte[length];
         Span<byte> block = _block.AsSpan(0, length);
-        if (_file.Read(_at + head.Length, block) < length)
+        if (_file.Read(_offset + header.Length, block) < length)
             throw Damaged("a block is incomplete");
-        CheckCrc(head, block, "a block");
-        _at += head.Length + length;
-        (_filled, _taken) = (length, 0);
+        CheckCrc(header, block, "a block");
+        _offset += header.Length + length;
+        (_filled, _consumed) = (length, 0);
         return true;
     }
 
-    private bool CheckEnd(ReadOnlySpan<byte> head)
+    private bool CheckTrailer(ReadOnlySpan<byte> header)
     {
-        Span<byte> stated = stackalloc byte[sizeof(long)];
-        if (_file.Read(_at + head.Length, stated) < stated.Length)
+        Span<byte> stored = stackalloc byte[sizeof(long)];
+        if (_file.Read(_offset + header.Length, stored) < stored.Length)
             throw Damaged("the end of the snapshot is incomplete");
-        CheckCrc(head, stated, "its end");
-        long length = BinaryPrimitives.ReadInt64LittleEndian(stated);
-        if (length != _file.Length || length != SnapshotFormat.LengthOf(_at))
+        CheckCrc(header, stored, "its end");
+        long length = BinaryPrimitives.ReadInt64LittleEndian(stored);
+        if (length != _file.Length || length != SnapshotFormat.GetFileLength(_offset))
             throw Damaged($"the file has {_file.Length} bytes, but should have {length}");
-        byte[] padding = new byte[length - SnapshotFormat.HashBytes - _at - SnapshotFormat.EndBytes];
-        if (_file.Read(_at + SnapshotFormat.EndBytes, padding) < padding.Length || padding.AsSpan().ContainsAnyExcept((byte)0))
+        byte[] padding = new byte[length - SnapshotFormat.HashBytes - _offset - SnapshotFormat.TrailerBytes];
+        if (_file.Read(_offset + SnapshotFormat.TrailerBytes, padding) < padding.Length || padding.AsSpan().ContainsAnyExcept((byte)0))
             throw Damaged("there are unexpected bytes between the end and the hash");
         _hash?.AppendData(padding);
-        _at = length;
-        (_filled, _taken, _isAtEnd) = (0, 0, true);
+        _offset = length;
+        (_filled, _consumed, _isAtEnd) = (0, 0, true);
         return false;
     }
 
     /// <summary>Closes the file on failure, because the constructor then throws and the caller has no reader to dispose.</summary>
-    private static SnapshotHead ReadHead(IFile file, string path, out byte[] bytes)
+    private static SnapshotHeader ReadHeader(IFile file, string path, out byte[] bytes)
     {
         try
         {
-            return SnapshotHead.Read(file, path, out bytes);
+            return SnapshotHeader.Read(file, path, out bytes);
         }
         catch
         {
@@ -136,13 +136,13 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         }
     }
 
-    private void CheckCrc(ReadOnlySpan<byte> head, ReadOnlySpan<byte> bytes, string what)
+    private void CheckCrc(ReadOnlySpan<byte> header, ReadOnlySpan<byte> bytes, string what)
     {
-        uint crc = Crc32C.Append(Crc32C.Append(_crc, head[..sizeof(int)]), bytes);
-        if (crc != BinaryPrimitives.ReadUInt32LittleEndian(head[sizeof(int)..]))
+        uint crc = Crc32C.Append(Crc32C.Append(_crc, header[..sizeof(int)]), bytes);
+        if (crc != BinaryPrimitives.ReadUInt32LittleEndian(header[sizeof(int)..]))
             throw Damaged($"the checksum of {what} does not match");
         _crc = crc;
-        _hash?.AppendData(head);
+        _hash?.AppendData(header);
         _hash?.AppendData(bytes);
     }
 }

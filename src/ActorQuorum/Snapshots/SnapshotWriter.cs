@@ -17,15 +17,15 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     private long _syncedBytes;
 
     /// <summary>Starts a snapshot in an empty file, and takes ownership of the file.</summary>
-    public SnapshotWriter(IFile file, SnapshotHead head, int blockBytes = SnapshotFormat.BlockBytes)
+    public SnapshotWriter(IFile file, SnapshotHeader header, int blockBytes = SnapshotFormat.BlockBytes)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(blockBytes, SnapshotFormat.LargestBlockBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(blockBytes, SnapshotFormat.MaxBlockBytes);
         _file = file;
         _blockBytes = blockBytes;
 
         // A new array of this size would go to the large object heap, which only a full collection frees.
-        _block = ArrayPool<byte>.Shared.Rent(SnapshotFormat.BlockHeadBytes + blockBytes);
-        byte[] bytes = head.ToBytes();
+        _block = ArrayPool<byte>.Shared.Rent(SnapshotFormat.BlockHeaderBytes + blockBytes);
+        byte[] bytes = header.ToBytes();
         _crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - sizeof(uint)));
         Append(bytes);
     }
@@ -42,12 +42,12 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
         WrittenBytes += bytes.Length;
         while (!bytes.IsEmpty)
         {
-            Span<byte> room = _block.AsSpan(SnapshotFormat.BlockHeadBytes + _filled, _blockBytes - _filled);
-            ReadOnlySpan<byte> fits = bytes[..Math.Min(bytes.Length, room.Length)];
-            fits.CopyTo(room);
-            _filled += fits.Length;
-            bytes = bytes[fits.Length..];
-            if (fits.Length == room.Length)
+            Span<byte> free = _block.AsSpan(SnapshotFormat.BlockHeaderBytes + _filled, _blockBytes - _filled);
+            ReadOnlySpan<byte> slice = bytes[..Math.Min(bytes.Length, free.Length)];
+            slice.CopyTo(free);
+            _filled += slice.Length;
+            bytes = bytes[slice.Length..];
+            if (slice.Length == free.Length)
                 AppendBlock();
         }
     }
@@ -68,11 +68,11 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     {
         if (_filled > 0)
             AppendBlock();
-        long length = SnapshotFormat.LengthOf(_file.Length);
-        byte[] end = new byte[length - _file.Length - SnapshotFormat.HashBytes];
-        BinaryPrimitives.WriteInt64LittleEndian(end.AsSpan(SnapshotFormat.BlockHeadBytes), length);
-        BinaryPrimitives.WriteUInt32LittleEndian(end.AsSpan(sizeof(int)), CrcOf(end.AsSpan(0, SnapshotFormat.EndBytes)));
-        Append(end);
+        long length = SnapshotFormat.GetFileLength(_file.Length);
+        byte[] trailer = new byte[length - _file.Length - SnapshotFormat.HashBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(trailer.AsSpan(SnapshotFormat.BlockHeaderBytes), length);
+        BinaryPrimitives.WriteUInt32LittleEndian(trailer.AsSpan(sizeof(int)), ComputeCrc(trailer.AsSpan(0, SnapshotFormat.TrailerBytes)));
+        Append(trailer);
         Hash = _hash.GetHashAndReset();
         _file.Append(Hash);
     }
@@ -89,9 +89,9 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
 
     private void AppendBlock()
     {
-        Span<byte> block = _block.AsSpan(0, SnapshotFormat.BlockHeadBytes + _filled);
+        Span<byte> block = _block.AsSpan(0, SnapshotFormat.BlockHeaderBytes + _filled);
         BinaryPrimitives.WriteInt32LittleEndian(block, _filled);
-        _crc = CrcOf(block);
+        _crc = ComputeCrc(block);
         BinaryPrimitives.WriteUInt32LittleEndian(block[sizeof(int)..], _crc);
         Append(block);
         _filled = 0;
@@ -100,8 +100,8 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     /// <summary>
     /// Computes the CRC of a block, seeded with the previous block's CRC, so that missing, repeated or reordered blocks are detected.
     /// </summary>
-    private uint CrcOf(ReadOnlySpan<byte> block) =>
-        Crc32C.Append(Crc32C.Append(_crc, block[..sizeof(int)]), block[SnapshotFormat.BlockHeadBytes..]);
+    private uint ComputeCrc(ReadOnlySpan<byte> block) =>
+        Crc32C.Append(Crc32C.Append(_crc, block[..sizeof(int)]), block[SnapshotFormat.BlockHeaderBytes..]);
 
     private void Append(ReadOnlySpan<byte> bytes)
     {

@@ -42,7 +42,7 @@ public sealed class QuorumLeases
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(timeToLive.Ticks, nameof(timeToLive));
         if (id == 0) id = NewLeaseId();
         var command = LeaseRequests.Grant(id, (long)Math.Ceiling(timeToLive.TotalSeconds), Caller);
-        QuorumStore.Checked(await _gateway.ProposeAsync(command, cancellationToken).ConfigureAwait(false));
+        QuorumStore.EnsureSuccess(await _gateway.ProposeAsync(command, cancellationToken).ConfigureAwait(false));
         return id;
     }
 
@@ -52,7 +52,7 @@ public sealed class QuorumLeases
     /// <returns>Whether the lease existed.</returns>
     /// <exception cref="QuorumException">The command was not acknowledged.</exception>
     public async Task<bool> RevokeAsync(long id, CancellationToken cancellationToken = default) =>
-        Found(await _gateway.ProposeAsync(LeaseRequests.Revoke(id, Caller), cancellationToken).ConfigureAwait(false)) is not null;
+        NullIfNotFound(await _gateway.ProposeAsync(LeaseRequests.Revoke(id, Caller), cancellationToken).ConfigureAwait(false)) is not null;
 
     /// <summary>
     /// Renews a lease. The leader confirms its leadership before it responds, so a successful call guarantees the full time to live.
@@ -67,7 +67,7 @@ public sealed class QuorumLeases
     {
         var answer = await _gateway.QueryAsync(LeaseRequests.KeepAlive(id, Caller), Consistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
-        return Found(answer) is { } found ? TimeSpan.FromSeconds(LeaseAnswers.Read(found.Payload).TtlSeconds) : null;
+        return NullIfNotFound(answer) is { } found ? TimeSpan.FromSeconds(LeaseAnswers.Read(found.Payload).TtlSeconds) : null;
     }
 
     /// <summary>Returns the remaining time and the keys of a lease.</summary>
@@ -78,10 +78,10 @@ public sealed class QuorumLeases
     public async Task<LeaseStatus?> GetAsync(long id, CancellationToken cancellationToken = default)
     {
         var timeQuery = LeaseRequests.TimeToLive(id, Caller);
-        var time = Found(await _gateway.QueryAsync(timeQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
+        var time = NullIfNotFound(await _gateway.QueryAsync(timeQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
         if (time is null) return null;
         var keysQuery = LeaseRequests.Keys(id, Caller);
-        var keys = Found(await _gateway.QueryAsync(keysQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
+        var keys = NullIfNotFound(await _gateway.QueryAsync(keysQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
         if (keys is null) return null;
         var (remaining, granted) = LeaseAnswers.Read(time.Payload);
         return new(id, TimeSpan.FromSeconds(granted), TimeSpan.FromSeconds(remaining), LeaseAnswers.ReadKeys(keys.Payload));
@@ -95,12 +95,12 @@ public sealed class QuorumLeases
     {
         var answer = await _gateway.QueryAsync(LeaseRequests.All(Caller), Consistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
-        return LeaseAnswers.ReadIds(QuorumStore.Checked(answer).Payload);
+        return LeaseAnswers.ReadIds(QuorumStore.EnsureSuccess(answer).Payload);
     }
 
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
     internal static long NewLeaseId() => Math.Max(1, (long)(QuorumNode.NewId() >> 1));
 
-    private static CommandResult? Found(CommandResult result) =>
-        result.Error == Refusal.NoSuchLease.Error ? null : QuorumStore.Checked(result);
+    private static CommandResult? NullIfNotFound(CommandResult result) =>
+        result.Error == Refusal.NoSuchLease.Error ? null : QuorumStore.EnsureSuccess(result);
 }

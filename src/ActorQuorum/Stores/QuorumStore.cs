@@ -37,7 +37,7 @@ public sealed class QuorumStore
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
-        var (response, _) = await Read(new() { Key = key.ToByteString() }, consistency, cancellationToken).ConfigureAwait(false);
+        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).ConfigureAwait(false);
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
@@ -57,7 +57,7 @@ public sealed class QuorumStore
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
-        var (response, revision) = await Read(request, consistency, cancellationToken).ConfigureAwait(false);
+        var (response, revision) = await ReadAsync(request, consistency, cancellationToken).ConfigureAwait(false);
         return response.ToPage(revision);
     }
 
@@ -82,7 +82,7 @@ public sealed class QuorumStore
     public async Task<long> PutAsync(Bytes key, Bytes value, long lease, CancellationToken cancellationToken = default)
     {
         var request = new PutRequest { Key = key.ToByteString(), Value = value.ToByteString(), Lease = lease };
-        return (await Write(CommandKind.Put, request, cancellationToken).ConfigureAwait(false)).Revision;
+        return (await WriteAsync(CommandKind.Put, request, cancellationToken).ConfigureAwait(false)).Revision;
     }
 
     /// <summary>Deletes a key.</summary>
@@ -106,7 +106,7 @@ public sealed class QuorumStore
     {
         ArgumentNullException.ThrowIfNull(range);
         var request = new DeleteRangeRequest { Key = Start(range), RangeEnd = End(range) };
-        var result = await Write(CommandKind.DeleteRange, request, cancellationToken).ConfigureAwait(false);
+        var result = await WriteAsync(CommandKind.DeleteRange, request, cancellationToken).ConfigureAwait(false);
         return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
     }
 
@@ -140,12 +140,12 @@ public sealed class QuorumStore
 
     internal async Task<(TxnResponse Response, long Revision)> CommitAsync(TxnRequest request, CancellationToken cancellationToken)
     {
-        var result = await Write(CommandKind.Txn, request, cancellationToken).ConfigureAwait(false);
+        var result = await WriteAsync(CommandKind.Txn, request, cancellationToken).ConfigureAwait(false);
         return (TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
     }
 
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
-        Read(request, Consistency.Linearizable, cancellationToken);
+        ReadAsync(request, Consistency.Linearizable, cancellationToken);
 
     /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
     /// <remarks>
@@ -178,18 +178,18 @@ public sealed class QuorumStore
     private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
 
     /// <exception cref="QuorumException">The store refused the request.</exception>
-    internal static CommandResult Checked(CommandResult result) => result.IsSuccess
+    internal static CommandResult EnsureSuccess(CommandResult result) => result.IsSuccess
         ? result
         : throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason");
 
-    private async Task<(RangeResponse Response, long Revision)> Read(
+    private async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
         var query = Command.Encode(CommandKind.Range, request, Caller);
         var result = await _gateway.QueryAsync(query, consistency, cancellationToken).ConfigureAwait(false);
-        return (RangeResponse.Parser.ParseFrom(Checked(result).Payload.Span), result.Revision);
+        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
     }
 
-    private async Task<CommandResult> Write(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        Checked(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).ConfigureAwait(false));
+    private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
+        EnsureSuccess(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).ConfigureAwait(false));
 }

@@ -9,8 +9,8 @@ internal static class StoreMessages
     /// <summary>Wraps the bytes without copying them. They must not change until the request has been encoded.</summary>
     public static ByteString ToByteString(this Bytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
 
-    public static StoreEntry ToEntry(this KeyValue found) =>
-        new(found.Key.Memory, found.Value.Memory, found.CreateRevision, found.ModRevision, found.Version) { Lease = found.Lease };
+    public static StoreEntry ToEntry(this KeyValue message) =>
+        new(message.Key.Memory, message.Value.Memory, message.CreateRevision, message.ModRevision, message.Version) { Lease = message.Lease };
 
     public static KeyValue ToMessage(this StoreEntry entry) => new()
     {

@@ -6,7 +6,7 @@ namespace ActorQuorum.Stores;
 public sealed record StoreRange
 {
     private static readonly byte[] s_zero = [0];
-    private static readonly StoreRange s_nothing = new(new byte[] { 1 }, new byte[] { 1 });
+    private static readonly StoreRange s_empty = new(new byte[] { 1 }, new byte[] { 1 });
 
     private StoreRange(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) => Interval = new(start, end);
 
@@ -18,12 +18,12 @@ public sealed record StoreRange
     /// <summary>Returns a range with a single key.</summary>
     /// <param name="key">The key. It must not be empty.</param>
     /// <returns>The range.</returns>
-    public static StoreRange Of(Bytes key) => new(Checked(key).Memory, default);
+    public static StoreRange Of(Bytes key) => new(EnsureNotEmpty(key).Memory, default);
 
     /// <summary>Returns a range that starts at a key and has no upper bound.</summary>
     /// <param name="first">The first key. It must not be empty.</param>
     /// <returns>The range.</returns>
-    public static StoreRange From(Bytes first) => new(Checked(first).Memory, s_zero);
+    public static StoreRange From(Bytes first) => new(EnsureNotEmpty(first).Memory, s_zero);
 
     /// <summary>Returns the range from one key to another.</summary>
     /// <param name="first">The first key. It must not be empty.</param>
@@ -32,8 +32,8 @@ public sealed record StoreRange
     public static StoreRange Between(Bytes first, Bytes end)
     {
         // etcd interprets a single zero byte as "no upper bound". Here it is an ordinary key, and no key sorts before it.
-        if (Checked(end).Span.SequenceEqual(s_zero)) return s_nothing;
-        return new(Checked(first).Memory, end.Memory);
+        if (EnsureNotEmpty(end).Span.SequenceEqual(s_zero)) return s_empty;
+        return new(EnsureNotEmpty(first).Memory, end.Memory);
     }
 
     /// <summary>Returns the range of all keys with a prefix.</summary>
@@ -48,5 +48,5 @@ public sealed record StoreRange
         return new(prefix.Memory, end);
     }
 
-    private static Bytes Checked(Bytes key) => key.IsEmpty ? throw new ArgumentException("The key must not be empty.", nameof(key)) : key;
+    private static Bytes EnsureNotEmpty(Bytes key) => key.IsEmpty ? throw new ArgumentException("The key must not be empty.", nameof(key)) : key;
 }

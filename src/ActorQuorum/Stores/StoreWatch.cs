@@ -14,15 +14,15 @@ internal static class StoreWatch
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
         WatchHub hub, KeyInterval keys, long from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var woken = new SemaphoreSlim(0);
-        using var watch = hub.Open(new(keys), from, () => Wake(woken));
+        using var signal = new SemaphoreSlim(0);
+        using var watch = hub.Open(new(keys), from, () => Wake(signal));
         var changes = new List<KeyVersion>();
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var state = watch.Read(changes, MaxChanges, MaxBytes);
             if (state == WatchState.Compacted) throw Compacted(watch);
-            if (state == WatchState.Over)
+            if (state == WatchState.Closed)
                 throw new QuorumException(QuorumError.Stopped, "the node has stopped; resume the watch on another node");
             for (var first = 0; first < changes.Count;)
             {
@@ -33,15 +33,15 @@ internal static class StoreWatch
             }
 
             changes.Clear();
-            if (state == WatchState.UpToDate && watch.TryWait()) await woken.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (state == WatchState.UpToDate && watch.TryWait()) await signal.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static void Wake(SemaphoreSlim woken)
+    private static void Wake(SemaphoreSlim signal)
     {
         try
         {
-            woken.Release();
+            signal.Release();
         }
         catch (ObjectDisposedException)
         {
@@ -59,7 +59,7 @@ internal static class StoreWatch
     }
 
     private static StoreChange ToChange(KeyVersion change, Watch watch) =>
-        new(change.Key, change.IsLive ? ToEntry(change) : null, watch.PreviousOf(change) is { } previous ? ToEntry(previous) : null);
+        new(change.Key, change.IsLive ? ToEntry(change) : null, watch.GetPrevious(change) is { } previous ? ToEntry(previous) : null);
 
     private static StoreEntry ToEntry(KeyVersion version) =>
         new(version.Key, version.Value, version.CreateRevision, version.ModRevision, version.Version) { Lease = version.Lease };

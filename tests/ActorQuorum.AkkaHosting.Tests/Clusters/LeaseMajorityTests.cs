@@ -10,7 +10,7 @@ public sealed class LeaseMajorityTests
     [Trait("Issue", "16.5")]
     public async Task Exactly_one_side_survives_a_partition_even_if_the_quorum_loses_its_leader_at_the_same_time()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         var others = quorum.Nodes.Where(node => node != leader).ToArray();
         var lease = new QuorumLeaseOptions { OperationTimeout = TimeSpan.FromSeconds(20) };
@@ -23,8 +23,8 @@ public sealed class LeaseMajorityTests
         await ShopNode.PartitionAsync(some, rest);
         await leader.StopAsync();
 
-        await Eventually.ShouldBeAsync(() => nodes.Count(node => node.HasEnded) == 2, "one side shuts down");
-        var survivors = nodes.Where(node => !node.HasEnded).ToArray();
+        await Eventually.ShouldBeAsync(() => nodes.Count(node => node.IsTerminated) == 2, "one side shuts down");
+        var survivors = nodes.Where(node => !node.IsTerminated).ToArray();
         (survivors.SequenceEqual(some) || survivors.SequenceEqual(rest)).ShouldBeTrue();
         await Eventually.ShouldBeAsync(() => survivors.All(node => node.Members.Length == 2), "the other side continues without it");
         foreach (var node in nodes) await node.DisposeAsync();

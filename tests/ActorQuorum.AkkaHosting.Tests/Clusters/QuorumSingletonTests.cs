@@ -14,8 +14,8 @@ public sealed class QuorumSingletonTests
     [Trait("Issue", "16.5")]
     public async Task A_quorum_singleton_follows_the_leader_and_all_nodes_reach_it()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
-        var runs = new Runs();
+        await using var quorum = await InMemoryCluster.StartAsync(3);
+        var runs = new InstanceTracker();
         var tokens = new ConcurrentQueue<long>();
         var hosts = new Dictionary<QuorumNode, IHost>();
         foreach (var node in quorum.Nodes)
@@ -35,7 +35,7 @@ public sealed class QuorumSingletonTests
         await Leadership.CheckAsync(quorum.Nodes, async found =>
         {
             leader = found;
-            (await WhereAsync()).Distinct().ShouldBe([AddressOf(leader)]);
+            (await AskAllProxiesAsync()).Distinct().ShouldBe([GetAddress(leader)]);
         });
 
         // The singleton must stop with its node, even though the actor system keeps running.
@@ -44,8 +44,8 @@ public sealed class QuorumSingletonTests
         hosts.Remove(leader, out var stopped);
         await Leadership.CheckAsync(survivors, async next =>
         {
-            (await WhereAsync()).Distinct().ShouldBe([AddressOf(next)]);
-            await Eventually.ShouldBeAsync(() => runs.Running.SequenceEqual([AddressOf(next)]), "the other singletons have stopped");
+            (await AskAllProxiesAsync()).Distinct().ShouldBe([GetAddress(next)]);
+            await Eventually.ShouldBeAsync(() => runs.Running.SequenceEqual([GetAddress(next)]), "the other singletons have stopped");
         });
         tokens.Last().ShouldBeGreaterThan(tokens.First());
         foreach (var host in hosts.Values.Append(stopped!))
@@ -54,35 +54,35 @@ public sealed class QuorumSingletonTests
             host.Dispose();
         }
 
-        string AddressOf(QuorumNode node) => Clerk.AddressOf(hosts[node].Services.GetRequiredService<ActorSystem>());
+        string GetAddress(QuorumNode node) => Clerk.GetAddress(hosts[node].Services.GetRequiredService<ActorSystem>());
 
-        Task<string[]> WhereAsync() => Task.WhenAll(hosts.Values.Select(host =>
-            host.Services.GetRequiredService<IRequiredActor<Clerk>>().ActorRef.AskAgainAsync("where?")));
+        Task<string[]> AskAllProxiesAsync() => Task.WhenAll(hosts.Values.Select(host =>
+            host.Services.GetRequiredService<IRequiredActor<Clerk>>().ActorRef.AskWithRetryAsync("where?")));
     }
 
     [Fact]
     [Trait("Issue", "16.5")]
     public async Task A_quorum_singleton_that_stops_itself_is_restarted_on_the_same_leader()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         var (node, starts) = (await quorum.LeaderAsync(), 0);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddAkka("shop", akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
-            .WithQuorum(node).WithQuorumSingleton<Beginner>("beginner", (_, _, _, _) =>
+            .WithQuorum(node).WithQuorumSingleton<FlakyActor>("beginner", (_, _, _, _) =>
             {
                 var start = ++starts;
-                return Props.Create(() => new Beginner(start));
+                return Props.Create(() => new FlakyActor(start));
             }));
         using var host = builder.Build();
         await host.StartAsync().InTime();
-        (await host.Services.GetRequiredService<IRequiredActor<Beginner>>().ActorRef.AskAgainAsync("are you there?")).ShouldBe("start 2");
+        (await host.Services.GetRequiredService<IRequiredActor<FlakyActor>>().ActorRef.AskWithRetryAsync("are you there?")).ShouldBe("start 2");
         await host.StopAsync().InTime();
     }
 
     /// <summary>Akka stops an actor whose constructor throws.</summary>
-    private sealed class Beginner : ReceiveActor
+    private sealed class FlakyActor : ReceiveActor
     {
-        public Beginner(int start)
+        public FlakyActor(int start)
         {
             if (start == 1) throw new TimeoutException("no database");
             ReceiveAny(_ => Sender.Tell($"start {start}"));

@@ -18,42 +18,42 @@ public sealed class SplitClusterTests
     [Trait("Issue", "16.5")]
     public async Task A_cluster_singleton_stays_unique_during_a_split_brain()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         var follower = quorum.Nodes.First(node => node != leader);
-        var runs = new Runs();
+        var runs = new InstanceTracker();
         var nodes = await ShopNode.StartAsync([follower, leader], akka => akka.WithQuorumLease(s_lease).WithSingleton<Clerk>(
             "clerk",
             Props.Create(() => new Clerk(runs)),
             new ClusterSingletonOptions { LeaseImplementation = s_lease, LeaseRetryInterval = TimeSpan.FromMilliseconds(100) }));
-        (await AskAsync(nodes[1], "who?")).ShouldBe(Clerk.AddressOf(nodes[0].System));
+        (await AskAsync(nodes[1], "who?")).ShouldBe(Clerk.GetAddress(nodes[0].System));
 
         await SplitAsync(nodes);
 
         // The second node keeps requesting the lease, and acquires it once the first node can no longer renew it.
-        runs.Running.ShouldBe([Clerk.AddressOf(nodes[0].System)]);
+        runs.Running.ShouldBe([Clerk.GetAddress(nodes[0].System)]);
         await follower.StopAsync();
-        (await AskAsync(nodes[1], "who?")).ShouldBe(Clerk.AddressOf(nodes[1].System));
-        runs.Most.ShouldBe(1);
+        (await AskAsync(nodes[1], "who?")).ShouldBe(Clerk.GetAddress(nodes[1].System));
+        runs.MaxConcurrent.ShouldBe(1);
         foreach (var node in nodes) await node.DisposeAsync();
 
         static Task<string> AskAsync(ShopNode node, string message) =>
-            ActorRegistry.For(node.System).Get<Clerk>().AskAgainAsync(message);
+            ActorRegistry.For(node.System).Get<Clerk>().AskWithRetryAsync(message);
     }
 
     [Fact]
     [Trait("Issue", "16.5")]
     public async Task A_sharded_entity_stays_unique_during_a_split_brain_and_all_shards_share_one_keep_alive()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
-        var runs = Enumerable.Range(0, 10).ToDictionary(id => $"{id}", _ => new Runs());
+        var runs = Enumerable.Range(0, 10).ToDictionary(id => $"{id}", _ => new InstanceTracker());
         var nodes = await ShopNode.StartAsync([node, node], akka => akka.WithQuorumLease(s_lease).WithShardRegion<Clerk>(
             "carts",
             id => Props.Create(() => new Clerk(runs[id])),
             HashCodeMessageExtractor.Create(10, message => (string)message),
             new ShardOptions { LeaseImplementation = s_lease, LeaseRetryInterval = TimeSpan.FromMilliseconds(100) }));
-        await Eventually.ShouldBeAsync(() => nodes.All(node => RegionsOf(node) == 2), "both nodes take part in the sharding");
+        await Eventually.ShouldBeAsync(() => nodes.All(node => CountRegions(node) == 2), "both nodes take part in the sharding");
         var before = await Task.WhenAll(runs.Keys.Select(id => AskAsync(nodes[0], id)));
         before.Distinct().Count().ShouldBe(2);
 
@@ -61,20 +61,20 @@ public sealed class SplitClusterTests
         (await node.Leases.ListAsync()).Count.ShouldBe(2);
 
         await SplitAsync(nodes);
-        var ours = Clerk.AddressOf(nodes[0].System);
-        var asked = runs.Keys.Select(id => AskAsync(nodes[0], id)).ToArray();
-        await Task.WhenAll(asked.Where((_, i) => before[i] == ours)).InTime();
+        var ours = Clerk.GetAddress(nodes[0].System);
+        var replies = runs.Keys.Select(id => AskAsync(nodes[0], id)).ToArray();
+        await Task.WhenAll(replies.Where((_, i) => before[i] == ours)).InTime();
 
         await nodes[1].DisposeAsync();
-        (await Task.WhenAll(asked).InTime()).ShouldAllBe(where => where == ours);
-        runs.Values.ShouldAllBe(run => run.Most == 1);
+        (await Task.WhenAll(replies).InTime()).ShouldAllBe(where => where == ours);
+        runs.Values.ShouldAllBe(run => run.MaxConcurrent == 1);
         await nodes[0].DisposeAsync();
 
-        static int RegionsOf(ShopNode node) =>
+        static int CountRegions(ShopNode node) =>
             ActorRegistry.For(node.System).Get<Clerk>()
                 .Ask<CurrentRegions>(GetCurrentRegions.Instance, Eventually.Deadline).Result.Regions.Count;
 
-        static Task<string> AskAsync(ShopNode node, string id) => ActorRegistry.For(node.System).Get<Clerk>().AskAgainAsync(id);
+        static Task<string> AskAsync(ShopNode node, string id) => ActorRegistry.For(node.System).Get<Clerk>().AskWithRetryAsync(id);
     }
 
     private static async Task SplitAsync(ShopNode[] nodes)

@@ -7,7 +7,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Harness;
 /// <summary>A node that runs a callback right after the first query for a lease's remaining time.</summary>
 internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : IQuorumNode, IWatchedNode
 {
-    private int _looks;
+    private int _queries;
 
     public NodeStatus Status => node.Status;
 
@@ -22,7 +22,7 @@ internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : I
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         var answer = await node.QueryAsync(query, consistency, cancellationToken);
-        if (Command.TryOpen(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive && Interlocked.Increment(ref _looks) == 1)
+        if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive && Interlocked.Increment(ref _queries) == 1)
             await interrupt();
         return answer;
     }

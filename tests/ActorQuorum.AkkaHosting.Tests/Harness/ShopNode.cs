@@ -43,7 +43,7 @@ internal sealed class ShopNode : IAsyncDisposable
 
     public IServiceProvider Services => _host.Services;
 
-    public bool HasEnded => System.WhenTerminated.IsCompleted;
+    public bool IsTerminated => System.WhenTerminated.IsCompleted;
 
     public static async Task<ShopNode[]> StartAsync(
         IReadOnlyList<QuorumNode> quorum, Action<AkkaConfigurationBuilder> configure, Action<ClusterOptions>? cluster = null)
@@ -69,7 +69,7 @@ internal sealed class ShopNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         // Abort, because leaving the cluster gracefully takes seconds.
-        if (!HasEnded) ((ExtendedActorSystem)System).Abort();
+        if (!IsTerminated) ((ExtendedActorSystem)System).Abort();
         await System.WhenTerminated.InTime();
         _host.Dispose();
     }

@@ -12,19 +12,19 @@ public sealed class QuorumHostingTests
     [Trait("Issue", "16.5")]
     public async Task An_actor_system_uses_the_node_in_its_host_and_receives_role_changes()
     {
-        await using var quorum = new OwnCluster(1);
-        var heard = new TaskCompletionSource<RoleChanged>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var quorum = new InMemoryCluster(1);
+        var roleChange = new TaskCompletionSource<RoleChanged>(TaskCreationOptions.RunContinuationsAsynchronously);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddActorQuorum(quorum.Options("n1"));
         builder.Services.AddAkka("shop", akka => akka.AddHocon("akka.loglevel = OFF", HoconAddMode.Prepend)
             .WithQuorum()
             .WithActors((system, _) =>
-                system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(heard))), typeof(RoleChanged))));
+                system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Listener(roleChange))), typeof(RoleChanged))));
         using var host = builder.Build();
 
         await host.StartAsync().InTime();
 
-        (await heard.Task.InTime()).Role.IsLeader.ShouldBeTrue();
+        (await roleChange.Task.InTime()).Role.IsLeader.ShouldBeTrue();
         await host.StopAsync().InTime();
         host.Services.GetRequiredService<QuorumNode>().Completion.IsCompletedSuccessfully.ShouldBeTrue();
     }
@@ -33,7 +33,7 @@ public sealed class QuorumHostingTests
     [Trait("Issue", "16.5")]
     public async Task Health_checks_report_readiness_and_leadership()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         IHost[] hosts = [.. await Task.WhenAll(quorum.Nodes.Select(StartAsync))];
         await Leadership.CheckAsync(quorum.Nodes, async leader =>
         {
@@ -61,20 +61,20 @@ public sealed class QuorumHostingTests
         }
 
         // Poll, because a health check times out after one second, which a busy machine can exceed.
-        static Task ShouldBecomeAsync(IHost host, HealthStatus ready, HealthStatus leads) => Eventually.ShouldBeAsync(
+        static Task ShouldBecomeAsync(IHost host, HealthStatus ready, HealthStatus leaderStatus) => Eventually.ShouldBeAsync(
             async () =>
             {
                 var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
-                return (report.Entries["quorum"].Status, report.Entries["quorum-leader"].Status) == (ready, leads);
+                return (report.Entries["quorum"].Status, report.Entries["quorum-leader"].Status) == (ready, leaderStatus);
             },
-            $"the readiness check is {ready} and the leader check is {leads}");
+            $"the readiness check is {ready} and the leader check is {leaderStatus}");
     }
 
     private sealed class Listener : ReceiveActor
     {
-        public Listener(TaskCompletionSource<RoleChanged> heard) => Receive<RoleChanged>(changed =>
+        public Listener(TaskCompletionSource<RoleChanged> roleChange) => Receive<RoleChanged>(changed =>
         {
-            if (changed.Role.IsLeader) heard.TrySetResult(changed);
+            if (changed.Role.IsLeader) roleChange.TrySetResult(changed);
         });
     }
 }

@@ -13,15 +13,15 @@ public sealed class LeaseRequestTests
     [Fact]
     public async Task A_lease_is_granted_only_after_it_is_stored_even_if_requests_and_responses_are_lost()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
-        var runs = new Runs();
+        var runs = new InstanceTracker();
         await Task.WhenAll(Enumerable.Range(1, 3).Select(UseAsync)).InTime();
-        runs.Most.ShouldBe(1);
+        runs.MaxConcurrent.ShouldBe(1);
 
         async Task UseAsync(int seed)
         {
-            await using var locks = new QuorumLocks(new(new ForgetfulNode(node, seed)), new() { TimeToLive = TimeSpan.FromSeconds(5) });
+            await using var locks = new QuorumLocks(new(new LossyNode(node, seed)), new() { TimeToLive = TimeSpan.FromSeconds(5) });
             for (var i = 0; i < 5; i++)
             {
                 // The request is denied if another holder keeps the lock long enough to renew its lease.
@@ -41,7 +41,7 @@ public sealed class LeaseRequestTests
     [Fact]
     public async Task A_dead_holder_does_not_seem_alive_after_an_election()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         var dead = quorum.Nodes.First(node => node != leader);
         await using var lost = new QuorumLocks(dead.Store, new() { TimeToLive = TimeSpan.FromSeconds(6) });

@@ -8,7 +8,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task A_lease_belongs_to_one_system_and_not_to_its_address()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         await using var first = new LeaseUser(await quorum.LeaderAsync());
         await using var restarted = new LeaseUser(await quorum.LeaderAsync());
 
@@ -24,7 +24,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task An_actor_that_restarts_acquires_its_lease_again()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         await using var user = new LeaseUser(await quorum.LeaderAsync());
 
         (await user["singleton"].Acquire().InTime()).ShouldBeTrue();
@@ -34,7 +34,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task A_lease_can_be_acquired_again_right_after_its_release()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         await using var user = new LeaseUser(await quorum.LeaderAsync());
         var lease = user["sbr"];
         (await lease.Acquire().InTime()).ShouldBeTrue();
@@ -49,7 +49,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task Names_with_slashes_do_not_block_each_other()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         await using var user = new LeaseUser(await quorum.LeaderAsync());
 
         (await user["shop-singleton-akka://shop/user/a/b"].Acquire().InTime()).ShouldBeTrue();
@@ -59,7 +59,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task A_hundred_leases_share_one_keep_alive()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
         await using var user = new LeaseUser(node);
 
@@ -73,7 +73,7 @@ public sealed class LeaseTests
     [Fact]
     public async Task A_caller_can_block_its_only_thread_until_a_lease_is_released()
     {
-        await using var quorum = await OwnCluster.StartAsync(1);
+        await using var quorum = await InMemoryCluster.StartAsync(1);
         await using var user = new LeaseUser(await quorum.LeaderAsync());
         var oneThread = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
 

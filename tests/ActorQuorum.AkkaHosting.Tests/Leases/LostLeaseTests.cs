@@ -12,13 +12,13 @@ public sealed class LostLeaseTests
     [Fact]
     public async Task A_system_without_a_quorum_loses_its_lease_before_another_one_gets_it()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         var follower = quorum.Nodes.First(node => node != leader);
         await using var holder = new LeaseUser(follower, s_timeToLive, timeout: TimeSpan.FromSeconds(6));
         await using var other = new LeaseUser(leader, s_timeToLive);
-        var told = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        (await holder["sbr"].Acquire(_ => told.SetResult(other["sbr"].CheckLease())).InTime()).ShouldBeTrue();
+        var lossCallback = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        (await holder["sbr"].Acquire(_ => lossCallback.SetResult(other["sbr"].CheckLease())).InTime()).ShouldBeTrue();
 
         var clock = Stopwatch.StartNew();
         foreach (var node in quorum.Nodes.Where(node => node != follower))
@@ -31,7 +31,7 @@ public sealed class LostLeaseTests
         (await other["sbr"].Acquire().InTime()).ShouldBeTrue();
         clock.Elapsed.ShouldBeGreaterThan(s_timeToLive / 2);
         holder["sbr"].CheckLease().ShouldBeFalse();
-        (await told.Task.InTime()).ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
+        (await lossCallback.Task.InTime()).ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
         (await Should.ThrowAsync<LeaseException>(() => holder["sbr"].Acquire().InTime()))
             .Message.ShouldContain("did not answer within 6 s");
     }
@@ -40,7 +40,7 @@ public sealed class LostLeaseTests
     [Fact]
     public async Task A_lease_request_survives_a_leader_election()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         await using var user = new LeaseUser(quorum.Nodes.First(node => node != leader), timeToLive: TimeSpan.FromSeconds(3));
 
@@ -52,7 +52,7 @@ public sealed class LostLeaseTests
     [Fact]
     public async Task Release_cancels_a_request_that_is_waiting_for_a_dead_holder()
     {
-        await using var quorum = await OwnCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3);
         var leader = await quorum.LeaderAsync();
         var follower = quorum.Nodes.First(node => node != leader);
         await using var holder = new LeaseUser(follower, timeToLive: TimeSpan.FromSeconds(20));

@@ -14,25 +14,25 @@ namespace ActorQuorum.Benchmarks.Harness;
 internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : IDisposable
 {
     private const int Keys = 10_000;
-    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly Endpoint[] _endpoints = [.. addresses.Select(address => new Endpoint(address))];
     private readonly ByteString _value = ByteString.CopyFrom(new byte[100]);
 
     /// <summary>Sends puts until the work is done, and waits for the last answers.</summary>
-    public async Task<OpenLoopResult> WhileAsync(Task work)
+    public async Task<OpenLoopResult> RunWhileAsync(Task work)
     {
-        var underWay = new List<Task>();
+        var inFlight = new List<Task>();
         var (puts, errors) = (new ConcurrentQueue<TimedPut>(), new ConcurrentQueue<string>());
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         for (var number = 0; !work.IsCompleted;)
         {
-            for (var due = (int)(Stopwatch.GetElapsedTime(began).TotalSeconds * perSecond); number < due; number++)
-                underWay.Add(PutAsync(number, began, puts, errors));
-            await Task.Delay(Beat);
+            for (var due = (int)(Stopwatch.GetElapsedTime(startedAt).TotalSeconds * perSecond); number < due; number++)
+                inFlight.Add(PutAsync(number, startedAt, puts, errors));
+            await Task.Delay(TickInterval);
         }
 
-        await Task.WhenAll(underWay);
+        await Task.WhenAll(inFlight);
         await work;
         return new([.. puts], errors.Count, errors.FirstOrDefault());
     }
@@ -42,7 +42,7 @@ internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : I
         foreach (var endpoint in _endpoints) endpoint.Dispose();
     }
 
-    private async Task PutAsync(int number, long began, ConcurrentQueue<TimedPut> puts, ConcurrentQueue<string> errors)
+    private async Task PutAsync(int number, long startedAt, ConcurrentQueue<TimedPut> puts, ConcurrentQueue<string> errors)
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8($"open{number % Keys:d5}"), Value = _value };
         try
@@ -55,7 +55,7 @@ internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : I
         }
 
         var due = TimeSpan.FromSeconds((double)number / perSecond);
-        puts.Enqueue(new(due, (Stopwatch.GetElapsedTime(began) - due).TotalMilliseconds));
+        puts.Enqueue(new(due, (Stopwatch.GetElapsedTime(startedAt) - due).TotalMilliseconds));
     }
 }
 
@@ -74,5 +74,5 @@ internal sealed record OpenLoopResult(TimedPut[] Puts, int Errors, string? First
     /// <summary>Returns only the puts scheduled before <paramref name="moment"/>.</summary>
     public OpenLoopResult Until(TimeSpan moment) => this with { Puts = [.. Puts.Where(put => put.Due < moment)] };
 
-    private double Percentile(double share) => Report.Percentile(Puts.Select(put => put.Milliseconds), share);
+    private double Percentile(double fraction) => Report.Percentile(Puts.Select(put => put.Milliseconds), fraction);
 }

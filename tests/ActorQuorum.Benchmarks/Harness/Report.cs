@@ -13,10 +13,10 @@ internal static class Report
         Line($"{RuntimeInformation.OSDescription}, {Environment.ProcessorCount} cores, {RuntimeInformation.FrameworkDescription}");
 
     /// <summary>Returns the nearest-rank percentile for a fraction between 0 and 1.</summary>
-    public static double Percentile(IEnumerable<double> values, double share)
+    public static double Percentile(IEnumerable<double> values, double fraction)
     {
         double[] sorted = [.. values.Order()];
-        return sorted[Math.Clamp((int)Math.Ceiling(share * sorted.Length) - 1, 0, sorted.Length - 1)];
+        return sorted[Math.Clamp((int)Math.Ceiling(fraction * sorted.Length) - 1, 0, sorted.Length - 1)];
     }
 
     public static double Median(IEnumerable<double> values) => Percentile(values, 0.5);

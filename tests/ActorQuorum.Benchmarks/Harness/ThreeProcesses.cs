@@ -11,7 +11,7 @@ internal abstract class ThreeProcesses : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
-    private readonly OwnProcess?[] _processes = new OwnProcess?[3];
+    private readonly ChildProcess?[] _processes = new ChildProcess?[3];
 
     protected Workspace Files { get; } = new();
 
@@ -19,7 +19,7 @@ internal abstract class ThreeProcesses : IDisposable
 
     public abstract string[] Endpoints { get; }
 
-    public IReadOnlyList<OwnProcess?> Processes => _processes;
+    public IReadOnlyList<ChildProcess?> Processes => _processes;
 
     public void Start(int index) => _processes[index] = Launch(index);
 
@@ -33,10 +33,10 @@ internal abstract class ThreeProcesses : IDisposable
     public async Task StartAsync()
     {
         for (var i = 0; i < _processes.Length; i++) Start(i);
-        foreach (var endpoint in Endpoints) await AnswersAsync(endpoint);
+        foreach (var endpoint in Endpoints) await WaitUntilWritableAsync(endpoint);
     }
 
-    public async Task<int> LeaderAsync()
+    public async Task<int> FindLeaderAsync()
     {
         var deadline = DateTime.UtcNow + StartTimeout;
         while (DateTime.UtcNow < deadline)
@@ -71,9 +71,9 @@ internal abstract class ThreeProcesses : IDisposable
         Files.Dispose();
     }
 
-    protected abstract OwnProcess Launch(int index);
+    protected abstract ChildProcess Launch(int index);
 
-    private static async Task AnswersAsync(string address)
+    private static async Task WaitUntilWritableAsync(string address)
     {
         var deadline = DateTime.UtcNow + StartTimeout;
         while (true)
@@ -104,8 +104,8 @@ internal sealed class QuorumProcesses : ThreeProcesses
     {
         _settings = settings;
         _files = ClusterFiles.In(Files.Path);
-        Endpoints = [.. _files.WriteOrRead(3, BasePort).Select(member => member.Client)];
-        foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.ConfigOf(name), settings);
+        Endpoints = [.. _files.GetOrCreateMembers(3, BasePort).Select(member => member.Client)];
+        foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.GetConfigPath(name), settings);
     }
 
     public override string Name => "ActorQuorum";
@@ -115,21 +115,21 @@ internal sealed class QuorumProcesses : ThreeProcesses
     public static (string Peer, string Client) Fourth { get; } = ($"127.0.0.1:{BasePort + 4714}", $"127.0.0.1:{BasePort + 4}");
 
     /// <summary>Starts the fourth node, which must already have been added to the cluster.</summary>
-    public OwnProcess Join(Action<string> hear)
+    public ChildProcess Join(Action<string> onOutputLine)
     {
         var data = Path.Combine(Files.Path, "n4").Replace("\\", "\\\\", StringComparison.Ordinal);
-        var config = _files.ConfigOf("n4");
+        var config = _files.GetConfigPath("n4");
         File.WriteAllText(
             config,
             $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\n"
             + $"actorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n"
             + _settings);
-        return new("dotnet", [Command, "run", "-c", config, "--join", Endpoints[0]], hear);
+        return new("dotnet", [Command, "run", "-c", config, "--join", Endpoints[0]], onOutputLine);
     }
 
     private static string Command { get; } = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
-    protected override OwnProcess Launch(int index) => new("dotnet", [Command, "run", "-c", _files.ConfigOf($"n{index + 1}")]);
+    protected override ChildProcess Launch(int index) => new("dotnet", [Command, "run", "-c", _files.GetConfigPath($"n{index + 1}")]);
 }
 
 /// <summary>Three members of etcd with its default settings.</summary>
@@ -142,17 +142,17 @@ internal sealed class EtcdProcesses : ThreeProcesses
 
     public override string[] Endpoints { get; } = [.. Enumerable.Range(1, 3).Select(i => $"127.0.0.1:{ClientBase + i}")];
 
-    protected override OwnProcess Launch(int index)
+    protected override ChildProcess Launch(int index)
     {
-        var (client, peer) = ($"http://{Endpoints[index]}", PeerOf(index));
+        var (client, peer) = ($"http://{Endpoints[index]}", GetPeerUrl(index));
         return new("etcd",
         [
             $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
             $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
-            $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={PeerOf(i)}"))}",
+            $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={GetPeerUrl(i)}"))}",
         ]);
     }
 
-    private static string PeerOf(int index) => $"http://127.0.0.1:{PeerBase + index + 1}";
+    private static string GetPeerUrl(int index) => $"http://127.0.0.1:{PeerBase + index + 1}";
 }

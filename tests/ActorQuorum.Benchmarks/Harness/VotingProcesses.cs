@@ -8,7 +8,7 @@ internal sealed class StopTime
 {
     public TimeSpan Time { get; private set; }
 
-    public void Now() => Time = DateTime.Now.TimeOfDay;
+    public void SetToNow() => Time = DateTime.Now.TimeOfDay;
 }
 
 /// <summary>Processes of <c>aq vote</c> on loopback.</summary>
@@ -41,20 +41,20 @@ internal sealed class VotingProcess : IDisposable
     private const string TimeFormat = "HH:mm:ss.fff";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private readonly List<(TimeSpan At, string Text)> _lines = [];
-    private readonly OwnProcess _process;
+    private readonly ChildProcess _process;
 
     public VotingProcess(string name, int port, int broadcastPort)
     {
         Name = name;
         string[] words = ["vote", "127.0.0.1", Text(port), "127.255.255.255", Text(broadcastPort), "-n", name];
-        _process = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "aq.dll"), .. words], Keep);
+        _process = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "aq.dll"), .. words], RecordLine);
     }
 
     public string Name { get; }
 
-    public string? Master => LastSet.Name;
+    public string? Master => LatestMaster.Name;
 
-    public (string? Name, TimeSpan At) LastSet => Masters().LastOrDefault();
+    public (string? Name, TimeSpan At) LatestMaster => Masters().LastOrDefault();
 
     public TimeSpan ProcessorTime => _process.ProcessorTime;
 
@@ -62,23 +62,23 @@ internal sealed class VotingProcess : IDisposable
 
     public void Kill(StopTime at)
     {
-        at.Now();
+        at.SetToNow();
         _process.Kill();
     }
 
-    public void Dispatch(StopTime at)
+    public void Leave(StopTime at)
     {
-        at.Now();
+        at.SetToNow();
         _process.Type("q");
     }
 
     /// <summary>Waits until the process logs a text, and returns the timestamp of that line.</summary>
-    public async Task<TimeSpan> WhenAsync(string text) => (await FindAsync(
+    public async Task<TimeSpan> WaitForLineAsync(string text) => (await FindAsync(
         $"prints \"{text}\"", () => Lines().Where(line => line.Text.Contains(text, StringComparison.Ordinal)).Take(1).ToArray())).At;
 
     /// <summary>Waits for the first new master after <paramref name="since"/>, and returns it with the time it was logged.</summary>
-    public Task<(string Name, TimeSpan At)> WhenMasterAsync(TimeSpan since, string before) =>
-        FindAsync("has a master", () => Masters().Where(set => set.At > since && set.Name != before).Take(1).ToArray());
+    public Task<(string Name, TimeSpan At)> WaitForMasterAsync(TimeSpan since, string oldMaster) =>
+        FindAsync("has a master", () => Masters().Where(set => set.At > since && set.Name != oldMaster).Take(1).ToArray());
 
     public void Dispose() => _process.Dispose();
 
@@ -86,8 +86,8 @@ internal sealed class VotingProcess : IDisposable
 
     private async Task<T> FindAsync<T>(string what, Func<T[]> find)
     {
-        var began = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(began) < Timeout)
+        var startedAt = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(startedAt) < Timeout)
         {
             if (find() is [var found]) return found;
             await Task.Delay(Pause);
@@ -108,7 +108,7 @@ internal sealed class VotingProcess : IDisposable
         lock (_lines) return [.. _lines];
     }
 
-    private void Keep(string line)
+    private void RecordLine(string line)
     {
         if (line.Length < TimeFormat.Length) return;
         var timestamp = line.AsSpan(0, TimeFormat.Length);

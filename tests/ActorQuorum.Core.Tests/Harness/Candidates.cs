@@ -7,7 +7,7 @@ internal static class Candidates
 {
     public static void MakePreCandidate(CoreNode node)
     {
-        node.Cluster.PassDeadline(node);
+        node.Cluster.AdvanceToDeadline(node);
         if (node.Cluster.Members.Length > 1) node.Role.ShouldBe(Role.PreCandidate);
     }
 
@@ -17,7 +17,7 @@ internal static class Candidates
         MakePreCandidate(node);
         foreach (var id in node.Cluster.Members)
             if (node.Role == Role.PreCandidate && id != node.Id)
-                node.Hear(node.Peer((int)id.Value).Votes(node.Term, isPreVote: true));
+                node.Receive(node.Peer((int)id.Value).Votes(node.Term, isPreVote: true));
         node.Role.ShouldBe(Role.Candidate);
         node.Cluster.Drop(m => m.From == node.Id);
     }
@@ -29,7 +29,7 @@ internal static class Candidates
         node.Sync();
         foreach (var id in node.Cluster.Members)
             if (node.Role == Role.Candidate && id != node.Id)
-                node.Hear(node.Peer((int)id.Value).Votes(node.Term));
+                node.Receive(node.Peer((int)id.Value).Votes(node.Term));
         node.Role.ShouldBe(Role.Leader);
         node.Sync();
         node.Cluster.Drop(m => m.From == node.Id);
@@ -41,7 +41,7 @@ internal static class Candidates
         MakeLeader(node);
         foreach (var id in node.Cluster.Members)
             if (id != node.Id)
-                node.Hear(node.Peer((int)id.Value).Acknowledges(node.Term, node.Core.Log.LastIndex));
+                node.Receive(node.Peer((int)id.Value).Acknowledges(node.Term, node.Core.Log.LastIndex));
         node.CommitIndex.ShouldBe(node.Core.Log.LastIndex);
         node.Cluster.Drop(m => m.From == node.Id);
     }

@@ -22,7 +22,7 @@ internal sealed class CoreCluster
     {
         Members = [.. Enumerable.Range(1, members).Select(Id)];
         _configure = configure ?? (options => options);
-        _nodes = [.. Enumerable.Range(1, members).Select(n => new CoreNode(this, OptionsOf(n, IncarnationOf(n)), durable(n), []))];
+        _nodes = [.. Enumerable.Range(1, members).Select(n => new CoreNode(this, CreateOptions(n, GetIncarnation(n)), durable(n), []))];
     }
 
     public ImmutableArray<MemberId> Members { get; }
@@ -37,18 +37,18 @@ internal sealed class CoreCluster
 
     public CoreNode this[int number] => _nodes[number - 1];
 
-    public Action<CoreNode>? Watch { get; set; }
+    public Action<CoreNode>? OnTurnEnded { get; set; }
 
-    public Action<CoreNode, RaftMessage>? WatchSent { get; set; }
+    public Action<CoreNode, RaftMessage>? OnSent { get; set; }
 
     /// <summary>Called when a node has installed a snapshot, before its core is notified.</summary>
-    public Action<CoreNode>? WatchInstalled { get; set; }
+    public Action<CoreNode>? OnInstalled { get; set; }
 
-    public Action<CoreNode, Entry>? WatchApplied { get; set; }
+    public Action<CoreNode, Entry>? OnApplied { get; set; }
 
     public static MemberId Id(int number) => new((ulong)number);
 
-    public static ulong IncarnationOf(int number) => (ulong)number * 1000;
+    public static ulong GetIncarnation(int number) => (ulong)number * 1000;
 
     /// <summary>A founded cluster. All members have their original data directory and can vote.</summary>
     public static CoreCluster Of(int members, Func<RaftOptions, RaftOptions>? configure = null) =>
@@ -67,54 +67,54 @@ internal sealed class CoreCluster
         new(members, durable, configure);
 
     public static ImmutableArray<Voter> View(int members) =>
-        [.. Enumerable.Range(1, members).Select(n => new Voter(Id(n), IncarnationOf(n)))];
+        [.. Enumerable.Range(1, members).Select(n => new Voter(Id(n), GetIncarnation(n)))];
 
     public static DurableState Founded(int members, long term, params long[] logTerms) =>
         new(new(term, MemberId.None, true, View(members)), Logs.Of(logTerms));
 
     public CoreNode Replace(
-        CoreNode old, DurableState durable, ulong incarnation, IReadOnlyList<Entry>? content = null, bool foundsNothing = false)
+        CoreNode old, DurableState durable, ulong incarnation, IReadOnlyList<Entry>? content = null, bool isJoining = false)
     {
         old.IsUp = false;
         var number = (int)old.Id.Value;
-        var options = OptionsOf(number, incarnation);
-        return _nodes[number - 1] = new(this, options with { IsJoining = options.IsJoining || foundsNothing }, durable, content ?? []);
+        var options = CreateOptions(number, incarnation);
+        return _nodes[number - 1] = new(this, options with { IsJoining = options.IsJoining || isJoining }, durable, content ?? []);
     }
 
     /// <summary>Starts a node that is not one of the founders, with an empty disk.</summary>
     public CoreNode Join()
     {
         var number = _nodes.Count + 1;
-        _nodes.Add(new(this, OptionsOf(number, IncarnationOf(number)), DurableState.Empty, []));
+        _nodes.Add(new(this, CreateOptions(number, GetIncarnation(number)), DurableState.Empty, []));
         return _nodes[^1];
     }
 
-    public static Newcomer NewcomerOf(int number) => new(Id(number), new($"n{number}", $"n{number}:7101", $"n{number}:2379"));
+    public static Newcomer CreateNewcomer(int number) => new(Id(number), new($"n{number}", $"n{number}:7101", $"n{number}:2379"));
 
     public void Send(CoreNode node, IEnumerable<RaftMessage> messages)
     {
         foreach (var message in messages)
         {
-            WatchSent?.Invoke(node, message);
+            OnSent?.Invoke(node, message);
             Network.Add(message);
         }
     }
 
-    public void TurnEnded(CoreNode node) => Watch?.Invoke(node);
+    public void TurnEnded(CoreNode node) => OnTurnEnded?.Invoke(node);
 
     public IEnumerable<T> Sent<T>(Func<T, bool>? where = null) where T : RaftMessage =>
         Network.OfType<T>().Where(m => where?.Invoke(m) ?? true);
 
     public void Isolate(CoreNode node) => _isolated.Add(node.Id);
 
-    public void Rejoin(CoreNode node) => _isolated.Remove(node.Id);
+    public void Reconnect(CoreNode node) => _isolated.Remove(node.Id);
 
-    public int Drop(Func<RaftMessage, bool>? which = null) => Network.RemoveAll(m => which?.Invoke(m) ?? true);
+    public int Drop(Func<RaftMessage, bool>? filter = null) => Network.RemoveAll(m => filter?.Invoke(m) ?? true);
 
     /// <summary>Delivers the matching messages, each in its own turn. New messages stay in the network.</summary>
-    public int Deliver(Func<RaftMessage, bool>? which = null)
+    public int Deliver(Func<RaftMessage, bool>? filter = null)
     {
-        var batch = Network.Where(m => which?.Invoke(m) ?? true).ToList();
+        var batch = Network.Where(m => filter?.Invoke(m) ?? true).ToList();
         foreach (var message in batch)
         {
             Network.Remove(message);
@@ -136,7 +136,7 @@ internal sealed class CoreCluster
     public void DeliverOne(SnapshotTransfer transfer)
     {
         var isLost = _isolated.Contains(transfer.From.Id) || _isolated.Contains(transfer.To) || !this[(int)transfer.To.Value].IsUp;
-        if (!isLost) this[(int)transfer.To.Value].Hear(transfer);
+        if (!isLost) this[(int)transfer.To.Value].Receive(transfer);
         if (!transfer.From.IsUp) return;
         transfer.From.Turn(isLost ? new SnapshotFailed(transfer.To) : new SnapshotSent(transfer.To, transfer.Metadata));
     }
@@ -145,7 +145,7 @@ internal sealed class CoreCluster
     {
         if (_isolated.Contains(message.From) || _isolated.Contains(message.To) || message.To.Value > (ulong)_nodes.Count) return;
         var node = this[(int)message.To.Value];
-        if (node.IsUp) node.Hear(message);
+        if (node.IsUp) node.Receive(message);
     }
 
     /// <summary>Delivers messages and completes disk writes until nothing is left. No time passes.</summary>
@@ -165,12 +165,12 @@ internal sealed class CoreCluster
     /// <summary>Advances time tick by tick, and lets the cluster settle after each tick.</summary>
     public void Run(TimeSpan time) => RunUntil(() => false, time, isRequired: false);
 
-    public void RunUntil(Func<bool> holds, TimeSpan? limit = null, bool isRequired = true)
+    public void RunUntil(Func<bool> condition, TimeSpan? limit = null, bool isRequired = true)
     {
         var end = Now + (limit ?? TimeSpan.FromSeconds(20));
         while (Now < end)
         {
-            if (holds()) return;
+            if (condition()) return;
             Now += TickTime;
             foreach (var node in _nodes.Where(n => n.IsUp).ToList()) node.Tick();
             Settle();
@@ -180,7 +180,7 @@ internal sealed class CoreCluster
     }
 
     /// <summary>Advances the time for these nodes only. No message is delivered, and no disk write completes.</summary>
-    public void Pass(TimeSpan time, params CoreNode[] nodes)
+    public void Advance(TimeSpan time, params CoreNode[] nodes)
     {
         for (var end = Now + time; Now < end;)
         {
@@ -190,12 +190,12 @@ internal sealed class CoreCluster
     }
 
     /// <summary>Advances the time of one node to its election deadline. Its messages stay in the network.</summary>
-    public void PassDeadline(CoreNode node)
+    public void AdvanceToDeadline(CoreNode node)
     {
         var changes = node.RoleChanges.Count;
         for (var ticks = 0; ticks < 200; ticks++)
         {
-            Pass(TickTime, node);
+            Advance(TickTime, node);
             if (node.RoleChanges.Skip(changes).Any(c => c.Cause == RoleCause.LeaderSilent)) return;
         }
 
@@ -206,19 +206,19 @@ internal sealed class CoreCluster
     public CoreNode Elect(int number)
     {
         var node = this[number];
-        PassDeadline(node);
+        AdvanceToDeadline(node);
         Settle();
         node.Role.ShouldBe(Role.Leader);
         return node;
     }
 
-    private RaftOptions OptionsOf(int number, ulong incarnation) => _configure(new()
+    private RaftOptions CreateOptions(int number, ulong incarnation) => _configure(new()
     {
         Self = Id(number),
         Incarnation = incarnation,
         Members = number <= Members.Length ? Members : [],
         IsJoining = number > Members.Length,
-        Contact = number > Members.Length ? NewcomerOf(number).Contact : MemberContact.Unknown,
+        Contact = number > Members.Length ? CreateNewcomer(number).Contact : MemberContact.Unknown,
         Heartbeat = Heartbeat,
         ElectionTimeout = Timeout,
         Seed = (ulong)number * 7919,

@@ -9,9 +9,9 @@ namespace ActorQuorum.Core.Tests.Harness;
 internal sealed class CoreNode
 {
     private readonly CoreCluster _cluster;
-    private readonly Queue<Persist> _disk = new();
-    private SnapshotTransfer? _arriving;
-    private long _handedOver;
+    private readonly Queue<PersistRequest> _disk = new();
+    private SnapshotTransfer? _incomingTransfer;
+    private long _lastApplyIndex;
 
     public CoreNode(CoreCluster cluster, RaftOptions options, DurableState durable, IReadOnlyList<Entry> content)
     {
@@ -55,10 +55,10 @@ internal sealed class CoreNode
 
     public long DurableIndex => Base.Index + Entries.Count;
 
-    public IReadOnlyCollection<Persist> Disk => _disk;
+    public IReadOnlyCollection<PersistRequest> Disk => _disk;
 
     /// <summary>Whether applied entries are reported back to the core immediately.</summary>
-    public bool AppliesAtOnce { get; set; } = true;
+    public bool AppliesImmediately { get; set; } = true;
 
     /// <summary>All applied entries in order, including those that a snapshot replaced.</summary>
     public List<Entry> Applied { get; private set; }
@@ -105,20 +105,20 @@ internal sealed class CoreNode
         ChangesDone.AddRange(effects.ChangesDone);
         ChangesRefused.AddRange(effects.ChangesRefused);
         if (effects.Configuration is { } configuration) Configurations.Add(configuration);
-        Transfers.AddRange(effects.SnapshotsWanted);
-        foreach (var to in effects.SnapshotsWanted)
+        Transfers.AddRange(effects.SnapshotRequests);
+        foreach (var to in effects.SnapshotRequests)
             _cluster.Transfers.Add(new(this, to, Term, Snapshot, [.. Applied.Take((int)Snapshot.Index)]));
-        if (effects.InstallSnapshot is { } mark) Installing = _arriving! with { Metadata = mark };
+        if (effects.InstallSnapshot is { } metadata) Installing = _incomingTransfer! with { Metadata = metadata };
         foreach (var entry in effects.Apply)
         {
-            _cluster.WatchApplied?.Invoke(this, entry);
+            _cluster.OnApplied?.Invoke(this, entry);
             Applied.Add(entry);
         }
 
-        if (!effects.Apply.IsEmpty) _handedOver = effects.Apply[^1].Index;
+        if (!effects.Apply.IsEmpty) _lastApplyIndex = effects.Apply[^1].Index;
         Core.BeginTurn();
         _cluster.TurnEnded(this);
-        if (AppliesAtOnce && _handedOver > Core.AppliedIndex) Turn(new Applied(_handedOver));
+        if (AppliesImmediately && _lastApplyIndex > Core.AppliedIndex) Turn(new Applied(_lastApplyIndex));
     }
 
     public override string ToString() =>
@@ -131,7 +131,7 @@ internal sealed class CoreNode
 
     public void Tick() => Turn(TimePassed.Instance);
 
-    public void Hear(params RaftMessage[] messages) => Turn([.. messages.Select(m => new Received(m))]);
+    public void Receive(params RaftMessage[] messages) => Turn([.. messages.Select(m => new Received(m))]);
 
     public void Propose(params long[] requestIds) => Turn([.. requestIds.Select(id => new Propose(id, Logs.Payload(id)))]);
 
@@ -146,9 +146,9 @@ internal sealed class CoreNode
         Turn(new SnapshotTaken(Snapshot.Index));
     }
 
-    public void Hear(SnapshotTransfer transfer)
+    public void Receive(SnapshotTransfer transfer)
     {
-        _arriving = transfer;
+        _incomingTransfer = transfer;
         Turn(new SnapshotArrived(transfer.From.Id, transfer.Term, transfer.Metadata));
     }
 
@@ -159,8 +159,8 @@ internal sealed class CoreNode
         Installing = null;
         Snapshot = installed.Metadata;
         Applied = [.. installed.Content];
-        _handedOver = Snapshot.Index;
-        _cluster.WatchInstalled?.Invoke(this);
+        _lastApplyIndex = Snapshot.Index;
+        _cluster.OnInstalled?.Invoke(this);
         Turn(new SnapshotInstalled(installed.Metadata));
     }
 
@@ -181,11 +181,11 @@ internal sealed class CoreNode
     {
         var persist = _disk.Dequeue();
         if (persist.State is { } state) State = state;
-        if (persist.Base is { } begin)
+        if (persist.Base is { } newBase)
         {
-            if (begin.IsReset) Entries.Clear();
-            else Entries.RemoveRange(0, (int)(begin.Index - Base.Index));
-            Base = begin;
+            if (newBase.IsReset) Entries.Clear();
+            else Entries.RemoveRange(0, (int)(newBase.Index - Base.Index));
+            Base = newBase;
         }
 
         if (persist.TruncateFrom > 0) Entries.RemoveAll(e => e.Index >= persist.TruncateFrom);
@@ -210,18 +210,18 @@ internal sealed class CoreNode
 
     /// <summary>Restarts the process with the durable state.</summary>
     public CoreNode Restart() => _cluster.Replace(
-        this, Durable, Options.Incarnation, [.. Applied.Take((int)Snapshot.Index)], foundsNothing: Options.IsJoining);
+        this, Durable, Options.Incarnation, [.. Applied.Take((int)Snapshot.Index)], isJoining: Options.IsJoining);
 
     /// <summary>Restarts the process as a cluster of one with the durable state.</summary>
     public CoreNode MakeSolo() => _cluster.Replace(
-        this, ClusterOfOne.Of(Durable, new(Id, Options.Incarnation + 1), new($"n{Id.Value}", "", "")), Options.Incarnation + 1,
+        this, ClusterOfOne.Create(Durable, new(Id, Options.Incarnation + 1), new($"n{Id.Value}", "", "")), Options.Incarnation + 1,
         [.. Applied.Take((int)Snapshot.Index)]);
 
     /// <summary>Restarts the process with a new, empty disk.</summary>
     public CoreNode Wipe() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1);
 
     /// <summary>Restarts the process as <c>reset</c> does: with an empty disk, but not as a founder.</summary>
-    public CoreNode Reset() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1, foundsNothing: true);
+    public CoreNode Reset() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1, isJoining: true);
 }
 
 internal sealed record SnapshotTransfer(CoreNode From, MemberId To, long Term, SnapshotMetadata Metadata, IReadOnlyList<Entry> Content);

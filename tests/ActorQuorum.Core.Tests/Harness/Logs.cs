@@ -5,9 +5,9 @@ namespace ActorQuorum.Core.Tests.Harness;
 /// <summary>Logs in the notation of the Raft paper: the terms of their entries.</summary>
 internal static class Logs
 {
-    public static List<Entry> Of(params long[] terms) => [.. terms.Select((term, i) => EntryOf(i + 1, term))];
+    public static List<Entry> Of(params long[] terms) => [.. terms.Select((term, i) => CreateEntry(i + 1, term))];
 
-    public static Entry EntryOf(long index, long term) => new(index, term, EntryKind.Command, Payload(index * 1000 + term));
+    public static Entry CreateEntry(long index, long term) => new(index, term, EntryKind.Command, Payload(index * 1000 + term));
 
     public static string Text(IEnumerable<Entry> entries) =>
         string.Join(' ', entries.Select(e => $"{e.Index}:{e.Term}:{e.Kind}:{Convert.ToHexString(e.Payload.Span)}"));

@@ -8,7 +8,7 @@ internal sealed record Peer(int Number, CoreNode Node)
 {
     public MemberId Id => CoreCluster.Id(Number);
 
-    public ulong Incarnation { get; init; } = CoreCluster.IncarnationOf(Number);
+    public ulong Incarnation { get; init; } = CoreCluster.GetIncarnation(Number);
 
     public RequestVote AsksVote(long term, long lastIndex = 0, long lastTerm = 0, bool isPreVote = false, bool isTransfer = false) =>
         new(0, Id, Node.Id, term, Incarnation, lastIndex, lastTerm, isPreVote, isTransfer);
@@ -21,7 +21,7 @@ internal sealed record Peer(int Number, CoreNode Node)
 
     public AppendEntries Appends(long term, long previousIndex, long previousTerm, long[] entryTerms, long commit = 0) =>
         new(0, Id, Node.Id, term, Incarnation, previousIndex, previousTerm,
-            [.. entryTerms.Select((t, i) => Logs.EntryOf(previousIndex + 1 + i, t))], commit);
+            [.. entryTerms.Select((t, i) => Logs.CreateEntry(previousIndex + 1 + i, t))], commit);
 
     public Heartbeat Beats(long term, long commit = 0, long round = 1) => new(0, Id, Node.Id, term, Incarnation, commit, round);
 
@@ -38,17 +38,17 @@ internal sealed record Peer(int Number, CoreNode Node)
     public Introduction Introduces(FoundingPhase phase, params Voter[] view) => new(0, Id, Node.Id, 0, Incarnation, phase, [.. view]);
 }
 
-internal static class PeerOf
+internal static class PeerExtensions
 {
     public static Peer Peer(this CoreNode node, int number) => new(number, node);
 
     /// <summary>Removes the messages to a simulated member from the network, and returns them.</summary>
-    public static IReadOnlyList<RaftMessage> Takes(this Peer peer)
+    public static IReadOnlyList<RaftMessage> Take(this Peer peer)
     {
-        var taken = peer.Node.Cluster.Network.Where(m => m.To == peer.Id).ToList();
+        var messages = peer.Node.Cluster.Network.Where(m => m.To == peer.Id).ToList();
         peer.Node.Cluster.Network.RemoveAll(m => m.To == peer.Id);
-        return taken;
+        return messages;
     }
 
-    public static T Takes<T>(this Peer peer) where T : RaftMessage => peer.Takes().OfType<T>().Single();
+    public static T Take<T>(this Peer peer) where T : RaftMessage => peer.Take().OfType<T>().Single();
 }

@@ -15,12 +15,12 @@ internal static class SlowFollowers
         Candidates.MakeSettledLeader(node);
         node.Propose(1, 2, 3, 4, 5);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 6));
+        node.Receive(node.Peer(2).Acknowledges(1, 6));
         node.TakeSnapshot();
         node.Sync();
         node.Core.Log.BaseIndex.ShouldBe(6);
-        node.Hear(node.Peer(3).Confirms(1, 0));
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        node.Receive(node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Cluster.Drop();
         node.Cluster.Transfers.ShouldHaveSingleItem().To.ShouldBe(CoreCluster.Id(3));
         node.Cluster.Transfers.Clear();
@@ -32,8 +32,8 @@ internal static class SlowFollowers
     {
         for (var end = node.Cluster.Now + time; node.Cluster.Now < end;)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         }
     }
 
@@ -42,12 +42,12 @@ internal static class SlowFollowers
     {
         node.Propose(requestIds);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, node.Core.Log.LastIndex));
+        node.Receive(node.Peer(2).Acknowledges(1, node.Core.Log.LastIndex));
     }
 
     public static void Install(CoreNode node, long index)
     {
         node.Turn(new SnapshotSent(CoreCluster.Id(3), new(index, 1, Membership.Empty, [])));
-        node.Hear(node.Peer(3).Acknowledges(1, index));
+        node.Receive(node.Peer(3).Acknowledges(1, index));
     }
 }

@@ -24,7 +24,7 @@ public sealed class DeterminismTests
         {
             var node = CoreCluster.Of(3, o => o with { Seed = (ulong)seed })[1];
             var start = node.Cluster.Now;
-            node.Cluster.PassDeadline(node);
+            node.Cluster.AdvanceToDeadline(node);
             return node.Cluster.Now - start;
         });
         waits.Distinct().Count().ShouldBeGreaterThan(5);
@@ -55,10 +55,10 @@ public sealed class DeterminismTests
         var cluster = CoreCluster.Fresh(members);
         var schedule = new Schedule(cluster);
         var text = new StringBuilder();
-        var promised = cluster.WatchSent;
-        cluster.WatchSent = (node, message) =>
+        var checkInvariants = cluster.OnSent;
+        cluster.OnSent = (node, message) =>
         {
-            promised?.Invoke(node, message);
+            checkInvariants?.Invoke(node, message);
             text.AppendLine(message switch
             {
                 AppendEntries append => $"{append with { Entries = [] }} {Logs.Text(append.Entries)}",
@@ -66,7 +66,7 @@ public sealed class DeterminismTests
                 _ => message.ToString(),
             });
         };
-        cluster.WatchApplied = (node, entry) => text.Append(node.Id).Append(" applies ").AppendLine(Logs.Text([entry]));
+        cluster.OnApplied = (node, entry) => text.Append(node.Id).Append(" applies ").AppendLine(Logs.Text([entry]));
         var random = new SplitMix64((ulong)seed);
         schedule.Run(Enumerable.Range(0, 1500).Select(_ => (int)random.Below(2_000_000_000)));
         foreach (var node in cluster.Nodes)

@@ -20,10 +20,10 @@ internal sealed class Invariants
     public Invariants(CoreCluster cluster)
     {
         _cluster = cluster;
-        cluster.Watch = TurnEnded;
-        cluster.WatchSent = Sent;
-        cluster.WatchApplied = Applied;
-        cluster.WatchInstalled = SnapshotEqualsLog;
+        cluster.OnTurnEnded = TurnEnded;
+        cluster.OnSent = Sent;
+        cluster.OnApplied = Applied;
+        cluster.OnInstalled = SnapshotEqualsLog;
     }
 
     /// <summary>The number of elections. Without any, a schedule proves nothing.</summary>
@@ -33,25 +33,25 @@ internal sealed class Invariants
     public long Committed => _committed.Count == 0 ? 0 : _committed.Keys.Last();
 
     /// <summary>The number of committed joint configurations.</summary>
-    public int Joints { get; private set; }
+    public int JointConfigurations { get; private set; }
 
-    public int Installed { get; private set; }
+    public int InstalledSnapshots { get; private set; }
 
     /// <summary>A snapshot contains exactly the entries that it replaces.</summary>
     private void SnapshotEqualsLog(CoreNode node)
     {
-        Installed++;
+        InstalledSnapshots++;
         Check(
             node.Applied.Count == node.Snapshot.Index,
             $"the snapshot of {node.Id} holds {node.Applied.Count} entries up to {node.Snapshot.Index}");
         foreach (var entry in node.Applied)
             Check(
-                _committed.TryGetValue(entry.Index, out var known) && known.Entry == TextOf(entry),
+                _committed.TryGetValue(entry.Index, out var known) && known.Entry == Format(entry),
                 $"the snapshot of {node.Id} differs at {entry.Index}");
-        var mark = SnapshotMetadata.None.After([.. node.Applied]);
+        var metadata = SnapshotMetadata.None.After([.. node.Applied]);
         Check(
-            node.Snapshot.Membership.Encode().AsSpan().SequenceEqual(mark.Membership.Encode())
-                && node.Snapshot.Founding.AsSpan().SequenceEqual(mark.Founding.AsSpan()),
+            node.Snapshot.Membership.Encode().AsSpan().SequenceEqual(metadata.Membership.Encode())
+                && node.Snapshot.Founding.AsSpan().SequenceEqual(metadata.Founding.AsSpan()),
             $"the snapshot of {node.Id} has a different configuration from the log");
     }
 
@@ -68,18 +68,18 @@ internal sealed class Invariants
         {
             if (a.Id >= b.Id) continue;
             var common = Math.Min(a.Core.Log.LastIndex, b.Core.Log.LastIndex);
-            var least = Math.Max(a.Core.Log.BaseIndex, b.Core.Log.BaseIndex);
-            while (common > least && a.Core.Log.TermAt(common) != b.Core.Log.TermAt(common)) common--;
-            for (; common > least; common--)
-                Check(TextOf(a.Core.Log[common]) == TextOf(b.Core.Log[common]), $"log matching: {a.Id} and {b.Id} differ at {common}");
+            var baseIndex = Math.Max(a.Core.Log.BaseIndex, b.Core.Log.BaseIndex);
+            while (common > baseIndex && a.Core.Log.TermAt(common) != b.Core.Log.TermAt(common)) common--;
+            for (; common > baseIndex; common--)
+                Check(Format(a.Core.Log[common]) == Format(b.Core.Log[common]), $"log matching: {a.Id} and {b.Id} differ at {common}");
         }
     }
 
-    private static string TextOf(Entry entry) => Logs.Text([entry]);
+    private static string Format(Entry entry) => Logs.Text([entry]);
 
-    private static void Check(bool holds, string what)
+    private static void Check(bool holds, string message)
     {
-        if (!holds) throw new InvalidOperationException(what);
+        if (!holds) throw new InvalidOperationException(message);
     }
 
     private void TurnEnded(CoreNode node)
@@ -90,12 +90,12 @@ internal sealed class Invariants
         CommitsAgree(node, last.Commit);
         ReadsAreFresh(node, last.Reads);
         foreach (var change in node.RoleChanges.Skip(last.Roles)) ElectedByMajority(node, change);
-        var log = node.Role == Role.Leader ? LeaderHolds(node, last.Term, last.LeaderLog) : [];
+        var log = node.Role == Role.Leader ? CheckLeader(node, last.Term, last.LeaderLog) : [];
         _last[node] = (node.Term, node.CommitIndex, node.Reads.Count, node.RoleChanges.Count, log);
     }
 
     /// <summary>Election safety, leader append-only, leader completeness.</summary>
-    private Entry[] LeaderHolds(CoreNode node, long lastTerm, Entry[] lastLog)
+    private Entry[] CheckLeader(CoreNode node, long lastTerm, Entry[] lastLog)
     {
         var self = (node.Id, node.Options.Incarnation);
         if (!_leaders.TryAdd(node.Term, self)) Check(_leaders[node.Term] == self, $"two leaders in term {node.Term}");
@@ -105,7 +105,7 @@ internal sealed class Invariants
         foreach (var (index, (entry, knownInTerm)) in _committed)
             if (knownInTerm < node.Term && index > node.Core.Log.BaseIndex)
                 Check(
-                    index <= node.Core.Log.LastIndex && TextOf(node.Core.Log[index]) == entry,
+                    index <= node.Core.Log.LastIndex && Format(node.Core.Log[index]) == entry,
                     $"leader completeness: {node.Id} won term {node.Term} without entry {index}, committed by term {knownInTerm}");
         foreach (var entry in lastTerm == node.Term ? lastLog : [])
             Check(
@@ -114,13 +114,13 @@ internal sealed class Invariants
                 $"leader {node.Id} overwrote its log");
         Check(
             node.LogEntries.Count(e => e.Kind == EntryKind.Configuration && e.Index > node.CommitIndex) <= 1
-                || node.CommitIndex < FirstOf(node),
+                || node.CommitIndex < GetTermStartIndex(node),
             $"leader {node.Id} has two unfinished membership changes");
         return [.. node.LogEntries];
     }
 
     /// <summary>The first entry of the leader's term. Before it is committed, the log can have several inherited configurations.</summary>
-    private static long FirstOf(CoreNode leader) =>
+    private static long GetTermStartIndex(CoreNode leader) =>
         leader.LogEntries.FirstOrDefault(e => e.Term == leader.Term)?.Index ?? leader.Core.Log.BaseIndex;
 
     /// <summary>
@@ -150,13 +150,13 @@ internal sealed class Invariants
         if (_configurations.Keys.Where(i => i < index).DefaultIfEmpty(-1).Max() is var at && at < 0) return;
         var (before, after) = (_configurations[at], _configurations[index]);
         Check(
-            (after.IsJoint && !before.IsJoint && Same(after.Outgoing, before.Voters))
-                || (!after.IsJoint && Same(after.Voters, before.Voters)),
+            (after.IsJoint && !before.IsJoint && HaveSameIds(after.Outgoing, before.Voters))
+                || (!after.IsJoint && HaveSameIds(after.Voters, before.Voters)),
             $"the configuration at {index} does not follow the one at {at}");
-        Joints += after.IsJoint ? 1 : 0;
+        JointConfigurations += after.IsJoint ? 1 : 0;
     }
 
-    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) =>
+    private static bool HaveSameIds(IEnumerable<Voter> some, IEnumerable<Voter> others) =>
         some.Select(m => m.Id).SequenceEqual(others.Select(m => m.Id));
 
     private void CommitsAgree(CoreNode node, long from)
@@ -164,7 +164,7 @@ internal sealed class Invariants
         for (var index = Math.Max(from, node.Core.Log.BaseIndex) + 1; index <= node.CommitIndex; index++)
         {
             ConfigurationsFollow(index, node.Core.Log[index]);
-            var text = TextOf(node.Core.Log[index]);
+            var text = Format(node.Core.Log[index]);
             if (!_committed.TryAdd(index, (text, node.Term)))
                 Check(_committed[index].Entry == text, $"two different entries are committed at {index}");
         }

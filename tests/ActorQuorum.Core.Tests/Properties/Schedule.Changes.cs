@@ -13,47 +13,47 @@ internal sealed partial class Schedule
     private const int MinVoters = 3;
 
     // Faults pause periodically, because most membership changes would be rejected without a stable leader.
-    private const int StepsBetweenCalms = 250;
+    private const int StepsBetweenFaultPauses = 250;
 
     private readonly bool _changesMembers;
 
     /// <summary>Stops the faults for a while, and starts another membership change.</summary>
-    private void Calm(int which)
+    private void PauseFaults(int choice)
     {
         EndFaults();
-        _cluster.Run(TimeSpan.FromMilliseconds(which / 8 % 2000));
-        Leader().Change(++_requestId, AnyChange(which));
+        _cluster.Run(TimeSpan.FromMilliseconds(choice / 8 % 2000));
+        Leader().Change(++_requestId, PickChange(choice));
     }
 
-    private void ChangeOrCompact(int what, int which, CoreNode node)
+    private void ChangeOrCompact(int kind, int choice, CoreNode node)
     {
-        switch (what)
+        switch (kind)
         {
-            case < 16: Leader().Change(++_requestId, AnyChange(which)); break;
+            case < 16: Leader().Change(++_requestId, PickChange(choice)); break;
             case < 20: if (_cluster.Nodes.Count < MaxNodes) _cluster.Join(); break;
             case < 28: TakeSnapshot(node); break;
-            case < 42: DeliverSnapshot(which); break;
+            case < 42: DeliverSnapshot(choice); break;
             case < 56: Install(node); break;
-            default: LoseSnapshot(which); break;
+            default: LoseSnapshot(choice); break;
         }
     }
 
     /// <summary>Picks a change, which the leader may reject. Voters are only removed while enough remain.</summary>
-    private MembershipChange AnyChange(int which)
+    private MembershipChange PickChange(int choice)
     {
         var membership = Leader().Core.Membership;
-        var strangers = Enumerable.Range(1, MaxNodes)
-            .Where(n => membership.Find(CoreCluster.Id(n)) is null).Select(CoreCluster.NewcomerOf).ToList();
+        var nonMembers = Enumerable.Range(1, MaxNodes)
+            .Where(n => membership.Find(CoreCluster.Id(n)) is null).Select(CoreCluster.CreateNewcomer).ToList();
         var learners = membership.Learners.Select(m => m.Id).ToList();
-        var timeout = TimeSpan.FromMilliseconds(500 + (which / 64 % 4 * 1000));
-        return (which / 8 % 5) switch
+        var timeout = TimeSpan.FromMilliseconds(500 + (choice / 64 % 4 * 1000));
+        return (choice / 8 % 5) switch
         {
-            0 when strangers.Count > 0 => new AttachMembers([.. strangers.Take(1 + (which / 512 % 2))], timeout),
-            1 when strangers.Count > 0 => new AddLearners([strangers[^1]]),
-            2 when learners.Count > 0 => new PromoteMembers([learners[which / 64 % learners.Count]]),
-            3 when membership.Voters.Length > MinVoters => new DetachMembers([membership.Voters[which / 64 % membership.Voters.Length].Id]),
+            0 when nonMembers.Count > 0 => new AttachMembers([.. nonMembers.Take(1 + (choice / 512 % 2))], timeout),
+            1 when nonMembers.Count > 0 => new AddLearners([nonMembers[^1]]),
+            2 when learners.Count > 0 => new PromoteMembers([learners[choice / 64 % learners.Count]]),
+            3 when membership.Voters.Length > MinVoters => new DetachMembers([membership.Voters[choice / 64 % membership.Voters.Length].Id]),
             4 when learners.Count > 0 => new DetachMembers([learners[0]]),
-            _ => new UpdateContact(membership.Members[0].Id, new("", "", $"client:{which % 1000}")),
+            _ => new UpdateContact(membership.Members[0].Id, new("", "", $"client:{choice % 1000}")),
         };
     }
 
@@ -62,20 +62,20 @@ internal sealed partial class Schedule
         if (node.Installing is null && node.Applied.Count > node.Snapshot.Index) node.TakeSnapshot();
     }
 
-    private void DeliverSnapshot(int which)
+    private void DeliverSnapshot(int choice)
     {
         if (_cluster.Transfers.Count == 0) return;
-        var transfer = _cluster.Transfers[which % _cluster.Transfers.Count];
+        var transfer = _cluster.Transfers[choice % _cluster.Transfers.Count];
 
         // Sometimes the same snapshot arrives again later.
-        if (which / 16 % 4 > 0) _cluster.Transfers.Remove(transfer);
+        if (choice / 16 % 4 > 0) _cluster.Transfers.Remove(transfer);
         _cluster.DeliverOne(transfer);
     }
 
-    private void LoseSnapshot(int which)
+    private void LoseSnapshot(int choice)
     {
         if (_cluster.Transfers.Count == 0) return;
-        var transfer = _cluster.Transfers[which % _cluster.Transfers.Count];
+        var transfer = _cluster.Transfers[choice % _cluster.Transfers.Count];
         _cluster.Transfers.Remove(transfer);
         if (transfer.From.IsUp) transfer.From.Turn(new SnapshotFailed(transfer.To));
     }
@@ -85,14 +85,14 @@ internal sealed partial class Schedule
         if (node.Installing is not null) node.Install();
     }
 
-    private bool CanLose(CoreNode node)
+    private bool CanLoseDisk(CoreNode node)
     {
         if (!_changesMembers) return _cluster.Nodes.All(n => n.State.Proven);
         var membership = Leader().Core.Membership;
-        return !membership.IsJoint && MembersOf(Leader()).All(n => n == node || n.State.Proven);
+        return !membership.IsJoint && GetMembers(Leader()).All(n => n == node || n.State.Proven);
     }
 
-    private IEnumerable<CoreNode> MembersOf(CoreNode leader) => _cluster.Nodes.Where(n => leader.Core.Membership.Find(n.Id) is not null);
+    private IEnumerable<CoreNode> GetMembers(CoreNode leader) => _cluster.Nodes.Where(n => leader.Core.Membership.Find(n.Id) is not null);
 
     /// <summary>There is a leader, and no membership change is in progress or about to start.</summary>
     private bool IsQuiet()

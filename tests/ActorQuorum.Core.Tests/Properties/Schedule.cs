@@ -17,10 +17,10 @@ internal sealed partial class Schedule
     private const int StepsBetweenLogChecks = 8;
 
     private readonly CoreCluster _cluster;
-    private readonly Dictionary<CoreNode, Queue<Persisted>> _untold = [];
+    private readonly Dictionary<CoreNode, Queue<Persisted>> _unreportedWrites = [];
     private readonly List<RaftMessage> _delivered = [];
     private long _requestId;
-    private int _happened;
+    private int _stepCount;
 
     public Schedule(CoreCluster cluster, bool changesMembers = false)
     {
@@ -31,14 +31,14 @@ internal sealed partial class Schedule
 
     public Invariants Invariants { get; }
 
-    public void Run(IEnumerable<int> happenings)
+    public void Run(IEnumerable<int> steps)
     {
-        foreach (var number in happenings)
+        foreach (var number in steps)
         {
-            Happen(number % 1000, number / 1000);
+            RunStep(number % 1000, number / 1000);
             if (_cluster.Network.Count > NetworkLimit) _cluster.Network.RemoveRange(0, NetworkLimit / 2);
-            if (++_happened % StepsBetweenLogChecks == 0) Invariants.LogsMatch();
-            if (_changesMembers && _happened % StepsBetweenCalms == 0) Calm(number);
+            if (++_stepCount % StepsBetweenLogChecks == 0) Invariants.LogsMatch();
+            if (_changesMembers && _stepCount % StepsBetweenFaultPauses == 0) PauseFaults(number);
         }
     }
 
@@ -51,93 +51,93 @@ internal sealed partial class Schedule
         _cluster.RunUntil(IsQuiet);
         var leader = _cluster.Nodes.Single(n => n.Role == Role.Leader);
         leader.Propose(++_requestId);
-        _cluster.RunUntil(() => MembersOf(leader).All(n => n.Core.CanVote && n.Applied.Count == leader.Core.Log.LastIndex));
+        _cluster.RunUntil(() => GetMembers(leader).All(n => n.Core.CanVote && n.Applied.Count == leader.Core.Log.LastIndex));
         Invariants.LogsMatch();
     }
 
     private void EndFaults()
     {
-        RejoinAll();
-        foreach (var node in _cluster.Nodes) TellAll(node);
+        ReconnectAll();
+        foreach (var node in _cluster.Nodes) ReportAllWrites(node);
     }
 
-    private void Happen(int what, int which)
+    private void RunStep(int kind, int choice)
     {
-        var node = _cluster.Nodes[which % _cluster.Nodes.Count];
-        switch (what)
+        var node = _cluster.Nodes[choice % _cluster.Nodes.Count];
+        switch (kind)
         {
-            case < 60 when _changesMembers: ChangeOrCompact(what, which, node); break;
-            case < 380: Deliver(which); break;
-            case < 480: DeliverInOneTurn(node, which); break;
-            case < 500: Take(which); break;
-            case < 525: Repeat(which); break;
-            case < 610: Pass([node]); break;
-            case < 700: Pass([.. _cluster.Nodes]); break;
-            case < 870: TellOrSync(node); break;
+            case < 60 when _changesMembers: ChangeOrCompact(kind, choice, node); break;
+            case < 380: Deliver(choice); break;
+            case < 480: DeliverInOneTurn(node, choice); break;
+            case < 500: Take(choice); break;
+            case < 525: Repeat(choice); break;
+            case < 610: Advance([node]); break;
+            case < 700: Advance([.. _cluster.Nodes]); break;
+            case < 870: ReportOrSync(node); break;
             case < 890: WriteOnly(node); break;
             case < 940: Leader().Propose(++_requestId); break;
             case < 970: Read(node.Role == Role.Leader ? node : Leader()); break;
             case < 976: node.Restart(); break;
             case < 979: Wipe(node); break;
             case < 983: node.Turn(HandOver.Instance); break;
-            case < 989: node.Turn(new Unreachable(_cluster.Members[which / 7 % _cluster.Members.Length])); break;
+            case < 989: node.Turn(new Unreachable(_cluster.Members[choice / 7 % _cluster.Members.Length])); break;
             case < 993: _cluster.Isolate(node); break;
-            default: RejoinAll(); break;
+            default: ReconnectAll(); break;
         }
     }
 
-    private void Pass(CoreNode[] nodes)
+    private void Advance(CoreNode[] nodes)
     {
         _cluster.Now += TimeSpan.FromMilliseconds(25);
         foreach (var node in nodes) node.Tick();
     }
 
-    private void Deliver(int which)
+    private void Deliver(int choice)
     {
-        if (Take(which) is not { } message) return;
+        if (Take(choice) is not { } message) return;
         _delivered.Add(message);
         _cluster.DeliverOne(message);
     }
 
-    private RaftMessage? Take(int which)
+    private RaftMessage? Take(int choice)
     {
         if (_cluster.Network.Count == 0) return null;
-        var at = which % Math.Min(_cluster.Network.Count, ReorderLimit);
+        var at = choice % Math.Min(_cluster.Network.Count, ReorderLimit);
         var message = _cluster.Network[at];
         _cluster.Network.RemoveAt(at);
         return message;
     }
 
     /// <summary>Delivers an earlier message again.</summary>
-    private void Repeat(int which)
+    private void Repeat(int choice)
     {
-        if (_delivered.Count > 0) _cluster.DeliverOne(_delivered[which % _delivered.Count]);
+        if (_delivered.Count > 0) _cluster.DeliverOne(_delivered[choice % _delivered.Count]);
     }
 
-    private void DeliverInOneTurn(CoreNode node, int which)
+    private void DeliverInOneTurn(CoreNode node, int choice)
     {
-        var messages = _cluster.Network.Where(m => m.To == node.Id).Take(1 + which % 5).ToList();
+        var messages = _cluster.Network.Where(m => m.To == node.Id).Take(1 + choice % 5).ToList();
         foreach (var message in messages) _cluster.Network.Remove(message);
-        node.Hear([.. messages]);
+        node.Receive([.. messages]);
     }
 
     private void WriteOnly(CoreNode node)
     {
         if (node.Disk.Count == 0) return;
-        if (!_untold.TryGetValue(node, out var untold)) _untold[node] = untold = new();
-        untold.Enqueue(node.WriteOne());
+        if (!_unreportedWrites.TryGetValue(node, out var writes)) _unreportedWrites[node] = writes = new();
+        writes.Enqueue(node.WriteOne());
     }
 
-    private void TellOrSync(CoreNode node)
+    private void ReportOrSync(CoreNode node)
     {
-        if (_untold.TryGetValue(node, out var untold) && untold.TryDequeue(out var done)) node.Turn(done);
+        if (_unreportedWrites.TryGetValue(node, out var writes) && writes.TryDequeue(out var done)) node.Turn(done);
         else if (node.Disk.Count > 0) node.SyncOne();
     }
 
-    private void TellAll(CoreNode node)
+    private void ReportAllWrites(CoreNode node)
     {
-        if (!_untold.TryGetValue(node, out var untold)) return;
-        while (untold.TryDequeue(out var done)) node.Turn(done);
+        if (!_unreportedWrites.TryGetValue(node, out var writes)) return;
+        while (writes.TryDequeue(out var done)) node.Turn(done);
     }
 
     private CoreNode Leader() => _cluster.Nodes.Where(n => n.Role == Role.Leader).MaxBy(n => n.Term) ?? _cluster.Nodes[0];
@@ -151,12 +151,12 @@ internal sealed partial class Schedule
     /// <summary>Loses at most one disk at a time. No protocol can restore entries after a majority has lost its disks.</summary>
     private void Wipe(CoreNode node)
     {
-        if (CanLose(node)) node.Wipe();
+        if (CanLoseDisk(node)) node.Wipe();
         else node.Restart();
     }
 
-    private void RejoinAll()
+    private void ReconnectAll()
     {
-        foreach (var node in _cluster.Nodes) _cluster.Rejoin(node);
+        foreach (var node in _cluster.Nodes) _cluster.Reconnect(node);
     }
 }

@@ -45,31 +45,31 @@ public sealed class ScheduleTests
         var (joints, installed) = (0, 0);
         Check(
             () => CoreCluster.Of(3, o => o with { TrailingEntries = trailing, AppendSizeBytes = 200, AppendWindow = 4 }),
-            schedules, length: 3000, minElections: schedules, changesMembers: true, done: schedule =>
+            schedules, length: 3000, minElections: schedules, changesMembers: true, onCompleted: schedule =>
             {
-                joints += schedule.Invariants.Joints;
-                installed += schedule.Invariants.Installed;
+                joints += schedule.Invariants.JointConfigurations;
+                installed += schedule.Invariants.InstalledSnapshots;
             });
         joints.ShouldBeGreaterThan(schedules * 2, "schedules that never change the voters prove little");
         installed.ShouldBeGreaterThan(schedules * 2, $"too few snapshots were installed ({joints} joint configurations)");
     }
 
     private static void Check(
-        Func<CoreCluster> make, int schedules, int length, int minElections, bool changesMembers = false, Action<Schedule>? done = null)
+        Func<CoreCluster> createCluster, int schedules, int length, int minElections, bool changesMembers = false, Action<Schedule>? onCompleted = null)
     {
         var elections = 0;
         var committed = 0L;
         var reads = 0;
-        var happenings = Arb.From(Gen.Choose(0, 2_000_000_000).ArrayOf(length), numbers => Shorter(numbers));
-        var property = Prop.ForAll(happenings, numbers =>
+        var steps = Arb.From(Gen.Choose(0, 2_000_000_000).ArrayOf(length), numbers => Shrink(numbers));
+        var property = Prop.ForAll(steps, numbers =>
         {
-            var schedule = new Schedule(make(), changesMembers);
+            var schedule = new Schedule(createCluster(), changesMembers);
             schedule.Run(numbers);
             elections += schedule.Invariants.Elections;
             committed += schedule.Invariants.Committed;
             reads += schedule.Invariants.ReadsConfirmed;
             schedule.Heal();
-            done?.Invoke(schedule);
+            onCompleted?.Invoke(schedule);
         });
         property.Check(Config.QuickThrowOnFailure.WithMaxTest(schedules).WithReplay(2026, 11));
         elections.ShouldBeGreaterThanOrEqualTo(minElections, "schedules without a leader prove little");
@@ -81,7 +81,7 @@ public sealed class ScheduleTests
     }
 
     /// <summary>Removes halves and then smaller parts, so that a failing schedule becomes short enough to read.</summary>
-    private static IEnumerable<int[]> Shorter(int[] numbers)
+    private static IEnumerable<int[]> Shrink(int[] numbers)
     {
         for (var piece = numbers.Length / 2; piece > 0; piece /= 2)
             for (var at = 0; at + piece <= numbers.Length; at += piece)

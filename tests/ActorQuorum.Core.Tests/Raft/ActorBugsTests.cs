@@ -13,7 +13,7 @@ public sealed class ActorBugsTests
         var node = CoreCluster.Of(5)[1];
         Candidates.MakeCandidate(node);
         node.Sync();
-        for (var i = 0; i < 3; i++) node.Hear(node.Peer(2).Votes(1));
+        for (var i = 0; i < 3; i++) node.Receive(node.Peer(2).Votes(1));
         node.Role.ShouldBe(Role.Candidate);
     }
 
@@ -22,7 +22,7 @@ public sealed class ActorBugsTests
     {
         var node = CoreCluster.Of(5)[1];
         Candidates.MakePreCandidate(node);
-        for (var i = 0; i < 3; i++) node.Hear(node.Peer(2).Votes(0, isPreVote: true));
+        for (var i = 0; i < 3; i++) node.Receive(node.Peer(2).Votes(0, isPreVote: true));
         node.Role.ShouldBe(Role.PreCandidate);
     }
 
@@ -32,11 +32,11 @@ public sealed class ActorBugsTests
         var node = CoreCluster.Of(3, _ => [], _ => 4)[1];
         Candidates.MakeCandidate(node);
         node.Sync();
-        node.Hear(node.Peer(2).Votes(4));
-        node.Hear(node.Peer(3).Votes(4, requestTerm: 3));
-        node.Hear(node.Peer(3).Votes(5, requestTerm: 4));
+        node.Receive(node.Peer(2).Votes(4));
+        node.Receive(node.Peer(3).Votes(4, requestTerm: 3));
+        node.Receive(node.Peer(3).Votes(5, requestTerm: 4));
         node.Role.ShouldBe(Role.Candidate, "votes from earlier terms do not count");
-        node.Hear(node.Peer(2).Votes(6, isGranted: false, requestTerm: 5));
+        node.Receive(node.Peer(2).Votes(6, isGranted: false, requestTerm: 5));
         node.Role.ShouldBe(Role.Follower);
         node.Term.ShouldBe(6);
     }
@@ -45,12 +45,12 @@ public sealed class ActorBugsTests
     public void A_node_stops_when_it_sees_two_leaders_in_one_term()
     {
         var follower = CoreCluster.Of(3, _ => [], _ => 4)[1];
-        follower.Hear(follower.Peer(2).Beats(4));
-        Should.Throw<InvariantViolationException>(() => follower.Hear(follower.Peer(3).Beats(4))).Message.ShouldContain("two leaders");
+        follower.Receive(follower.Peer(2).Beats(4));
+        Should.Throw<InvariantViolationException>(() => follower.Receive(follower.Peer(3).Beats(4))).Message.ShouldContain("two leaders");
 
         var leader = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(leader);
-        Should.Throw<InvariantViolationException>(() => leader.Hear(leader.Peer(3).Appends(1, 0, 0, [])))
+        Should.Throw<InvariantViolationException>(() => leader.Receive(leader.Peer(3).Appends(1, 0, 0, [])))
             .Message.ShouldContain("two leaders");
     }
 
@@ -70,7 +70,7 @@ public sealed class ActorBugsTests
     {
         var cluster = CoreCluster.Of(3);
         var toSelf = 0;
-        cluster.Watch = _ => toSelf += cluster.Network.Count(m => m.From == m.To);
+        cluster.OnTurnEnded = _ => toSelf += cluster.Network.Count(m => m.From == m.To);
         cluster.RunUntil(() => cluster.Nodes.Any(n => n.Role == Role.Leader));
         cluster.Nodes.Single(n => n.Role == Role.Leader).Propose(1);
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -83,7 +83,7 @@ public sealed class ActorBugsTests
         var node = CoreCluster.Of(2)[1];
         Candidates.MakeCandidate(node);
         var late = node.WriteOne();
-        node.Hear(node.Peer(2).Votes(5, isGranted: false, requestTerm: 1));
+        node.Receive(node.Peer(2).Votes(5, isGranted: false, requestTerm: 1));
         node.Role.ShouldBe(Role.Follower);
         node.Turn(late);
         node.Role.ShouldBe(Role.Follower);
@@ -96,12 +96,12 @@ public sealed class ActorBugsTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeCandidate(node);
         node.Sync();
-        node.Hear(node.Peer(2).Votes(1, isGranted: false));
-        node.Hear(node.Peer(3).Votes(1, isGranted: false));
+        node.Receive(node.Peer(2).Votes(1, isGranted: false));
+        node.Receive(node.Peer(3).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Follower);
-        node.Hear(node.Peer(3).AsksVote(1, 5, 1));
+        node.Receive(node.Peer(3).AsksVote(1, 5, 1));
         node.Sync();
-        node.Peer(3).Takes().OfType<RequestVoteReply>().ShouldAllBe(r => !r.IsGranted);
+        node.Peer(3).Take().OfType<RequestVoteReply>().ShouldAllBe(r => !r.IsGranted);
         node.State.Vote.ShouldBe(node.Id);
     }
 
@@ -110,11 +110,11 @@ public sealed class ActorBugsTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
-        node.Cluster.Pass(CoreCluster.Timeout + CoreCluster.TickTime, node);
+        node.Cluster.Advance(CoreCluster.Timeout + CoreCluster.TickTime, node);
         node.Role.ShouldBe(Role.Follower);
-        node.Hear(node.Peer(3).AsksVote(1, 5, 1));
+        node.Receive(node.Peer(3).AsksVote(1, 5, 1));
         node.Sync();
-        node.Peer(3).Takes().OfType<RequestVoteReply>().ShouldAllBe(r => !r.IsGranted);
+        node.Peer(3).Take().OfType<RequestVoteReply>().ShouldAllBe(r => !r.IsGranted);
     }
 
     [Fact]
@@ -128,7 +128,7 @@ public sealed class ActorBugsTests
         node.Accepted.Count.ShouldBe(2);
         foreach (var number in new[] { 2, 3 })
         {
-            var append = node.Peer(number).Takes<AppendEntries>();
+            var append = node.Peer(number).Take<AppendEntries>();
             append.PreviousIndex.ShouldBe(0);
             append.Entries.Length.ShouldBe(3);
         }

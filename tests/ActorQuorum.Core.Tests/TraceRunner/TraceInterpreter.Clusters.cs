@@ -12,17 +12,17 @@ internal sealed partial class TraceInterpreter
     /// <summary>Maps each data directory to the founder of its cluster. Directories of the original cluster have no entry.</summary>
     private readonly Dictionary<(MemberId Member, ulong Incarnation), MemberId> _founders = [];
 
-    private MemberId ClusterOf(CoreNode node) => ClusterOf(node.Id, node.Options.Incarnation);
+    private MemberId GetCluster(CoreNode node) => GetCluster(node.Id, node.Options.Incarnation);
 
-    private MemberId ClusterOf(MemberId member, ulong incarnation) => _founders.GetValueOrDefault((member, incarnation));
+    private MemberId GetCluster(MemberId member, ulong incarnation) => _founders.GetValueOrDefault((member, incarnation));
 
     /// <summary>Whether the sender and the receiver of a message belong to different clusters.</summary>
     private bool IsForeign(RaftMessage message) =>
-        ClusterOf(message.From, message.Incarnation) != ClusterOf(Cluster[(int)message.To.Value]);
+        GetCluster(message.From, message.Incarnation) != GetCluster(Cluster[(int)message.To.Value]);
 
-    private bool IsForeign(SnapshotTransfer transfer) => ClusterOf(transfer.From) != ClusterOf(Cluster[(int)transfer.To.Value]);
+    private bool IsForeign(SnapshotTransfer transfer) => GetCluster(transfer.From) != GetCluster(Cluster[(int)transfer.To.Value]);
 
-    private void PutInto(CoreNode node, MemberId cluster)
+    private void AssignCluster(CoreNode node, MemberId cluster)
     {
         if (!cluster.IsNone) _founders[(node.Id, node.Options.Incarnation)] = cluster;
     }
@@ -30,11 +30,11 @@ internal sealed partial class TraceInterpreter
     private void Solo(TraceCommand command)
     {
         var node = NextNode(command);
-        DemandDown(node);
+        RequireDown(node);
         if (node.DurableIndex == 0) throw new TraceException($"{Name(node)} cannot go solo because its log is empty");
         var before = node.Options.Incarnation;
         node = node.MakeSolo();
-        PutInto(node, node.Id);
+        AssignCluster(node, node.Id);
         _report.Cause(
             $"{Name(node)} is a cluster of one, incarnation {node.Options.Incarnation} instead of {before}: "
             + $"term={node.Term} vote={_text.Vote(node.Core.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}");
@@ -43,14 +43,14 @@ internal sealed partial class TraceInterpreter
     private void Reset(TraceCommand command)
     {
         var node = NextNode(command);
-        DemandDown(node);
+        RequireDown(node);
         var before = node.Options.Incarnation;
         node = node.Reset();
         _report.Cause(
             $"{Name(node)} has forgotten everything, incarnation {node.Options.Incarnation} instead of {before}, and founds nothing");
     }
 
-    private void DemandDown(CoreNode node)
+    private void RequireDown(CoreNode node)
     {
         if (node.IsUp) throw new TraceException($"{Name(node)} is up; 'crash {Name(node)}' first");
     }

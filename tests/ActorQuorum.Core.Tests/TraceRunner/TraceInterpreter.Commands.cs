@@ -17,7 +17,7 @@ internal sealed partial class TraceInterpreter
         ["persist"] = ("NODE", (w, c) => w.Persist(c)),
         ["write"] = ("NODE", (w, c) => w.Write(c)),
         ["acknowledge"] = ("NODE", (w, c) => w.Acknowledge(c)),
-        ["deliver"] = ("[from=NODE] [to=NODE] [kind=WORDS]", (w, c) => w.Deliver(w.Which(c))),
+        ["deliver"] = ("[from=NODE] [to=NODE] [kind=WORDS]", (w, c) => w.Deliver(w.ParseMessageFilter(c))),
         ["drop"] = ("[from=NODE] [to=NODE] [kind=WORDS]", (w, c) => w.Drop(c)),
         ["isolate"] = ("NODE", (w, c) => w.Isolate(c)),
         ["heal"] = ("[NODE]", (w, c) => w.Heal(c)),
@@ -57,7 +57,7 @@ internal sealed partial class TraceInterpreter
     {
         var isManual = command.Flag("manual");
         if (isManual == command.Flag("auto")) throw new TraceException("'disk' needs 'auto' or 'manual'");
-        foreach (var node in NodesOf(command))
+        foreach (var node in GetNodes(command))
         {
             _report.Cause($"the disk of {Name(node)} works {(isManual ? "when told to" : "by itself")}");
             if (isManual) _manualDisks.Add(node.Id);
@@ -72,7 +72,7 @@ internal sealed partial class TraceInterpreter
         var node = NextLiveNode(command);
         if (!node.Disk.TryPeekSequence(out var sequence)) throw new TraceException($"the disk of {Name(node)} has no pending write");
         _report.Cause($"{Name(node)}: disk #{sequence} is durable, not yet known to {Name(node)}");
-        if (!_unread.TryGetValue(node.Id, out var queue)) _unread[node.Id] = queue = new();
+        if (!_unreportedWrites.TryGetValue(node.Id, out var queue)) _unreportedWrites[node.Id] = queue = new();
         queue.Enqueue(Write(node));
     }
 
@@ -82,10 +82,10 @@ internal sealed partial class TraceInterpreter
         if (!Acknowledge(node)) throw new TraceException($"{Name(node)} has no completed write to acknowledge; 'write' first");
     }
 
-    private Func<RaftMessage, bool> Which(TraceCommand command)
+    private Func<RaftMessage, bool> ParseMessageFilter(TraceCommand command)
     {
-        var from = command.Option("from") is { } sender ? NodeOf(sender).Id : MemberId.None;
-        var to = command.Option("to") is { } receiver ? NodeOf(receiver).Id : MemberId.None;
+        var from = command.Option("from") is { } sender ? GetNode(sender).Id : MemberId.None;
+        var to = command.Option("to") is { } receiver ? GetNode(receiver).Id : MemberId.None;
         var kind = command.Option("kind")?.Trim('(', ')');
         if (kind is not null && !TraceText.Kinds.Contains(kind))
             throw new TraceException($"unknown message kind '{kind}'; the kinds are: {string.Join(", ", TraceText.Kinds)}");
@@ -94,8 +94,8 @@ internal sealed partial class TraceInterpreter
 
     private void Drop(TraceCommand command)
     {
-        var which = Which(command);
-        foreach (var message in Cluster.Network.Where(which).ToList())
+        var filter = ParseMessageFilter(command);
+        foreach (var message in Cluster.Network.Where(filter).ToList())
         {
             Cluster.Network.Remove(message);
             Lose(message);
@@ -111,7 +111,7 @@ internal sealed partial class TraceInterpreter
 
     private void Heal(TraceCommand command)
     {
-        foreach (var node in NodesOf(command))
+        foreach (var node in GetNodes(command))
             if (_isolated.Remove(node.Id)) _report.Cause($"{Name(node)} is connected again");
     }
 
@@ -137,21 +137,21 @@ internal sealed partial class TraceInterpreter
             return;
         }
 
-        var id = NodeOf(name).Id;
+        var id = GetNode(name).Id;
         Stabilize(m => m.From == id || m.To == id);
     }
 
     private void Tick(TraceCommand command)
     {
         var word = command.Next("a time");
-        if (command.TryNext() is { } time) Pass(Time(time), [NodeOf(word)]);
-        else Pass(Time(word), Cluster.Nodes);
+        if (command.TryNext() is { } time) Advance(Time(time), [GetNode(word)]);
+        else Advance(Time(word), Cluster.Nodes);
     }
 
     private void RunFor(TraceCommand command)
     {
         _report.IsQuiet = true;
-        Pass(Time(command.Next("a time")), Cluster.Nodes, () =>
+        Advance(Time(command.Next("a time")), Cluster.Nodes, () =>
         {
             Stabilize(_ => true);
             return true;
@@ -165,7 +165,7 @@ internal sealed partial class TraceInterpreter
         var before = node.RoleChanges.Count;
         _report.Cause($"{Name(node)} waits until its election deadline");
         bool IsWaiting() => !node.RoleChanges.Skip(before).Any(c => c.Cause == RoleCause.LeaderSilent);
-        PassSilently(CoreCluster.Timeout * 4, node, IsWaiting);
+        AdvanceSilently(CoreCluster.Timeout * 4, node, IsWaiting);
     }
 
     private void SendHeartbeat(TraceCommand command)
@@ -175,7 +175,7 @@ internal sealed partial class TraceInterpreter
         bool IsWaiting() => !Cluster.Network.Any(m => m is Heartbeat && m.From == node.Id);
         Cluster.Network.RemoveAll(m => m is Heartbeat && m.From == node.Id);
         _report.Cause($"{Name(node)} waits until its heartbeat is due");
-        PassSilently(CoreCluster.Heartbeat * 2, node, IsWaiting);
+        AdvanceSilently(CoreCluster.Heartbeat * 2, node, IsWaiting);
     }
 
     private void Propose(TraceCommand command)
@@ -206,20 +206,20 @@ internal sealed partial class TraceInterpreter
     {
         var node = NextLiveNode(command);
         node.IsUp = false;
-        _unread.Remove(node.Id);
+        _unreportedWrites.Remove(node.Id);
         _report.Cause($"{Name(node)} is down");
         foreach (var persist in node.Disk)
         {
-            _report.Detail($"loses disk #{persist.Sequence}: {Observer.Work(node, persist)}");
+            _report.Detail($"loses disk #{persist.Sequence}: {Observer.FormatWrite(node, persist)}");
             foreach (var message in persist.OnceDurable)
-                _report.Detail($"  never sends {_nodes.NameOf(message.To)}: {_text.Message(message)}");
+                _report.Detail($"  never sends {_nodes.GetName(message.To)}: {_text.Message(message)}");
         }
     }
 
     private void Restart(TraceCommand command)
     {
         var node = NextNode(command);
-        DemandDown(node);
+        RequireDown(node);
         node = node.Restart();
         _report.Cause(
             $"{Name(node)} finds term={node.Term} vote={_text.Vote(node.Core.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}");
@@ -228,23 +228,23 @@ internal sealed partial class TraceInterpreter
     private void Wipe(TraceCommand command)
     {
         var node = NextNode(command);
-        DemandDown(node);
-        var cluster = ClusterOf(node);
+        RequireDown(node);
+        var cluster = GetCluster(node);
         node = node.Wipe();
-        PutInto(node, cluster);
+        AssignCluster(node, cluster);
         var incarnation = node.Options.Incarnation;
         _report.Cause($"{Name(node)} finds an empty disk, incarnation {incarnation} instead of {incarnation - 1}");
     }
 
     private void Status(TraceCommand command)
     {
-        foreach (var node in NodesOf(command)) _report.Line(StatusOf(node));
+        foreach (var node in GetNodes(command)) _report.Line(FormatStatus(node));
     }
 
-    private string StatusOf(CoreNode node)
+    private string FormatStatus(CoreNode node)
     {
         var (state, name) = (node.State, Name(node));
-        var cluster = ClusterOf(node) is { IsNone: false } founder ? $" cluster-of={_nodes.NameOf(founder)}" : "";
+        var cluster = GetCluster(node) is { IsNone: false } founder ? $" cluster-of={_nodes.GetName(founder)}" : "";
         if (!node.IsUp)
             return $"{name} down{cluster}: term={state.Term} vote={_text.Vote(state.Vote)} {TraceText.Log(node.Snapshot, node.Entries)}";
         var core = node.Core;
@@ -256,13 +256,13 @@ internal sealed partial class TraceInterpreter
 
     private void Log(TraceCommand command)
     {
-        foreach (var node in NodesOf(command)) _report.Line($"{Name(node)}: {_text.Contents(node.IsUp ? node.LogEntries : node.Entries)}");
+        foreach (var node in GetNodes(command)) _report.Line($"{Name(node)}: {_text.Contents(node.IsUp ? node.LogEntries : node.Entries)}");
     }
 
     /// <summary>Advances one node's clock until an event occurs. The duration depends on the seed, so it is not printed.</summary>
-    private void PassSilently(TimeSpan most, CoreNode node, Func<bool> isWaiting)
+    private void AdvanceSilently(TimeSpan limit, CoreNode node, Func<bool> isWaiting)
     {
-        for (var end = Cluster.Now + most; Cluster.Now < end && isWaiting();)
+        for (var end = Cluster.Now + limit; Cluster.Now < end && isWaiting();)
         {
             Cluster.Now += CoreCluster.TickTime;
             Turn(node, Core.Raft.Tick.Instance);

@@ -9,16 +9,16 @@ namespace ActorQuorum.Core.Tests.TraceRunner;
 /// <content>Commands for members and snapshots.</content>
 internal sealed partial class TraceInterpreter
 {
-    private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     private void Attach(TraceCommand command)
     {
-        var timeout = command.Option("timeout") is { } time ? Time(time) : UsualTimeout;
-        Change(command, "attach", newcomers => new AttachMembers([.. newcomers.Select(CoreCluster.NewcomerOf)], timeout), mayBeNew: true);
+        var timeout = command.Option("timeout") is { } time ? Time(time) : DefaultTimeout;
+        Change(command, "attach", newcomers => new AttachMembers([.. newcomers.Select(CoreCluster.CreateNewcomer)], timeout), mayBeNew: true);
     }
 
     private void Learn(TraceCommand command) =>
-        Change(command, "learn", newcomers => new AddLearners([.. newcomers.Select(CoreCluster.NewcomerOf)]), mayBeNew: true);
+        Change(command, "learn", newcomers => new AddLearners([.. newcomers.Select(CoreCluster.CreateNewcomer)]), mayBeNew: true);
 
     private void Promote(TraceCommand command) =>
         Change(command, "promote", members => new PromoteMembers([.. members.Select(CoreCluster.Id)]));
@@ -31,8 +31,8 @@ internal sealed partial class TraceInterpreter
         var node = NextLiveNode(command);
         var names = new List<string> { command.Next("a node") };
         while (command.TryNext() is { } name) names.Add(name);
-        if (mayBeNew) foreach (var name in names.Where(n => !_nodes.Has(n)).ToList()) Register(name, ClusterOf(node));
-        var numbers = names.Select(_nodes.NumberOf).ToImmutableArray();
+        if (mayBeNew) foreach (var name in names.Where(n => !_nodes.Has(n)).ToList()) Register(name, GetCluster(node));
+        var numbers = names.Select(_nodes.GetNumber).ToImmutableArray();
         var id = ++_lastRequestId;
         _report.Cause($"{Name(node)} is asked to {verb} {string.Join(' ', names)}: request {id}");
         Turn(node, new ChangeMembers(id, change(numbers)));
@@ -44,14 +44,14 @@ internal sealed partial class TraceInterpreter
         _nodes.AddJoining(name);
         var newcomer = Cluster.Join();
         newcomer.IsUp = false;
-        PutInto(newcomer, cluster);
+        AssignCluster(newcomer, cluster);
     }
 
     private void Join(TraceCommand command)
     {
         var name = command.Next("a node");
         if (!_nodes.Has(name)) throw new TraceException($"no node is named '{name}'; 'attach' or 'learn' it first");
-        var node = NodeOf(name);
+        var node = GetNode(name);
         if (node.IsUp || node.State != HardState.Initial)
             throw new TraceException($"{name} has run before; use 'restart {name}' or 'wipe {name}'");
         Cluster.Replace(node, DurableState.Empty, node.Options.Incarnation);
@@ -67,11 +67,11 @@ internal sealed partial class TraceInterpreter
         FinishTurn(node);
     }
 
-    private void DeliverSnapshot(TraceCommand command) => DeliverSnapshots(Between(command));
+    private void DeliverSnapshot(TraceCommand command) => DeliverSnapshots(ParseTransferFilter(command));
 
-    private bool DeliverSnapshots(Func<SnapshotTransfer, bool> which)
+    private bool DeliverSnapshots(Func<SnapshotTransfer, bool> filter)
     {
-        var batch = Cluster.Transfers.Where(which).ToList();
+        var batch = Cluster.Transfers.Where(filter).ToList();
         foreach (var transfer in batch)
         {
             Cluster.Transfers.Remove(transfer);
@@ -84,7 +84,7 @@ internal sealed partial class TraceInterpreter
 
             _report.Cause(
                 $"{Name(node)} has the snapshot of {Name(transfer.From)} up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
-            node.Hear(transfer);
+            node.Receive(transfer);
             FinishTurn(node);
             if (transfer.From.IsUp) Turn(transfer.From, new SnapshotSent(transfer.To, transfer.Metadata));
         }
@@ -94,7 +94,7 @@ internal sealed partial class TraceInterpreter
 
     private void LoseSnapshot(TraceCommand command)
     {
-        foreach (var transfer in Cluster.Transfers.Where(Between(command)).ToList())
+        foreach (var transfer in Cluster.Transfers.Where(ParseTransferFilter(command)).ToList())
         {
             Cluster.Transfers.Remove(transfer);
             Lose(transfer);
@@ -104,15 +104,15 @@ internal sealed partial class TraceInterpreter
     private void Lose(SnapshotTransfer transfer)
     {
         _report.Cause(
-            $"lost from {Name(transfer.From)} to {_nodes.NameOf(transfer.To)}: "
+            $"lost from {Name(transfer.From)} to {_nodes.GetName(transfer.To)}: "
             + $"the snapshot up to {transfer.Metadata.Index}:{transfer.Metadata.Term}");
         if (transfer.From.IsUp) Turn(transfer.From, new SnapshotFailed(transfer.To));
     }
 
-    private Func<SnapshotTransfer, bool> Between(TraceCommand command)
+    private Func<SnapshotTransfer, bool> ParseTransferFilter(TraceCommand command)
     {
-        var from = command.Option("from") is { } sender ? NodeOf(sender).Id : MemberId.None;
-        var to = command.Option("to") is { } receiver ? NodeOf(receiver).Id : MemberId.None;
+        var from = command.Option("from") is { } sender ? GetNode(sender).Id : MemberId.None;
+        var to = command.Option("to") is { } receiver ? GetNode(receiver).Id : MemberId.None;
         return transfer => (from.IsNone || transfer.From.Id == from) && (to.IsNone || transfer.To == to);
     }
 }

@@ -14,19 +14,19 @@ internal sealed partial class TraceInterpreter
     private readonly TraceText _text;
     private readonly HashSet<MemberId> _isolated = [];
     private readonly HashSet<MemberId> _manualDisks = [];
-    private readonly SortedDictionary<MemberId, Queue<Persisted>> _unread = [];
+    private readonly SortedDictionary<MemberId, Queue<Persisted>> _unreportedWrites = [];
     private CoreCluster? _cluster;
     private TraceObserver? _observer;
     private long _lastRequestId;
 
-    public TraceInterpreter() => _text = new(_nodes.NameOf, () => _nodes.Founders);
+    public TraceInterpreter() => _text = new(_nodes.GetName, () => _nodes.Founders);
 
     /// <summary>Created on first use, after all <c>add-nodes</c> commands.</summary>
     private CoreCluster Cluster => _cluster ??= Start();
 
     private TraceObserver Observer => _observer!;
 
-    private IEnumerable<CoreNode> Up => Cluster.Nodes.Where(n => n.IsUp);
+    private IEnumerable<CoreNode> RunningNodes => Cluster.Nodes.Where(n => n.IsUp);
 
     public IReadOnlyList<string> Run(TraceCommand command)
     {
@@ -42,21 +42,21 @@ internal sealed partial class TraceInterpreter
     {
         if (_nodes.Count == 0) throw new TraceException("there are no nodes; begin with 'add-nodes'");
         var cluster = CoreCluster.From(
-            _nodes.Count, _nodes.DurableOf,
+            _nodes.Count, _nodes.GetDurableState,
             options => options with { AppendSizeBytes = _nodes.AppendBytes, TrailingEntries = _nodes.Trailing });
-        _observer = new(cluster, _report, _text, _nodes.NameOf) { IsDiskManual = node => _manualDisks.Contains(node.Id) };
+        _observer = new(cluster, _report, _text, _nodes.GetName) { IsDiskManual = node => _manualDisks.Contains(node.Id) };
         return cluster;
     }
 
-    private string Name(CoreNode node) => _nodes.NameOf(node.Id);
+    private string Name(CoreNode node) => _nodes.GetName(node.Id);
 
-    private CoreNode NodeOf(string name)
+    private CoreNode GetNode(string name)
     {
         var cluster = Cluster;
-        return cluster[_nodes.NumberOf(name)];
+        return cluster[_nodes.GetNumber(name)];
     }
 
-    private CoreNode NextNode(TraceCommand command) => NodeOf(command.Next("a node"));
+    private CoreNode NextNode(TraceCommand command) => GetNode(command.Next("a node"));
 
     private CoreNode NextLiveNode(TraceCommand command)
     {
@@ -64,7 +64,7 @@ internal sealed partial class TraceInterpreter
         return node.IsUp ? node : throw new TraceException($"{Name(node)} is down; 'restart {Name(node)}' first");
     }
 
-    private IReadOnlyList<CoreNode> NodesOf(TraceCommand command) => command.TryNext() is { } name ? [NodeOf(name)] : Cluster.Nodes;
+    private IReadOnlyList<CoreNode> GetNodes(TraceCommand command) => command.TryNext() is { } name ? [GetNode(name)] : Cluster.Nodes;
 
     /// <summary>Runs one turn, and then completes its disk writes unless the disk is in manual mode.</summary>
     private void Turn(CoreNode node, RaftInput input)
@@ -91,11 +91,11 @@ internal sealed partial class TraceInterpreter
     /// <summary>Reports completed writes to the core, then completes all pending ones. Returns false if the disk was idle.</summary>
     private bool FinishDisk(CoreNode node)
     {
-        var isWorking = false;
-        while (Acknowledge(node)) isWorking = true;
+        var didWork = false;
+        while (Acknowledge(node)) didWork = true;
         if (node.Installing is { } installing)
         {
-            isWorking = true;
+            didWork = true;
             _report.Cause(
                 $"{Name(node)}: the snapshot up to {installing.Metadata.Index}:{installing.Metadata.Term} is durable and in force");
             node.Install();
@@ -103,25 +103,25 @@ internal sealed partial class TraceInterpreter
 
         while (node.Disk.TryPeekSequence(out var sequence))
         {
-            isWorking = true;
+            didWork = true;
             _report.Cause($"{Name(node)}: disk #{sequence} is durable");
             node.Turn(Write(node));
         }
 
-        return isWorking;
+        return didWork;
     }
 
     private bool Acknowledge(CoreNode node)
     {
-        if (!_unread.TryGetValue(node.Id, out var queue) || !queue.TryDequeue(out var done)) return false;
+        if (!_unreportedWrites.TryGetValue(node.Id, out var queue) || !queue.TryDequeue(out var done)) return false;
         _report.Cause($"{Name(node)} hears its disk: #{done.Sequence} is durable");
         node.Turn(done);
         return true;
     }
 
-    private int Deliver(Func<RaftMessage, bool> which)
+    private int Deliver(Func<RaftMessage, bool> filter)
     {
-        var batch = Cluster.Network.Where(which).ToList();
+        var batch = Cluster.Network.Where(filter).ToList();
         foreach (var message in batch)
         {
             Cluster.Network.Remove(message);
@@ -140,30 +140,30 @@ internal sealed partial class TraceInterpreter
             return;
         }
 
-        _report.Cause($"{Name(node)} hears {_nodes.NameOf(message.From)}: {_text.Message(message)}");
+        _report.Cause($"{Name(node)} hears {_nodes.GetName(message.From)}: {_text.Message(message)}");
         Turn(node, new Received(message));
     }
 
     private void Lose(RaftMessage message) =>
         _report.Cause(
-            $"lost from {_nodes.NameOf(message.From)} to {_nodes.NameOf(message.To)}"
+            $"lost from {_nodes.GetName(message.From)} to {_nodes.GetName(message.To)}"
             + $"{(IsForeign(message) ? ", another cluster" : "")}: {_text.Message(message)}");
 
-    private void Stabilize(Func<RaftMessage, bool> which)
+    private void Stabilize(Func<RaftMessage, bool> filter)
     {
         for (var round = 0; round < MaxRounds; round++)
         {
-            var isWorking = false;
-            foreach (var node in Up) isWorking |= FinishDisk(node);
-            var hasArrived = DeliverSnapshots(transfer => which(transfer.AsMessage()));
-            if (Deliver(which) == 0 && !isWorking && !hasArrived) return;
+            var didWork = false;
+            foreach (var node in RunningNodes) didWork |= FinishDisk(node);
+            var hasArrived = DeliverSnapshots(transfer => filter(transfer.AsMessage()));
+            if (Deliver(filter) == 0 && !didWork && !hasArrived) return;
         }
 
         throw new TraceException($"the cluster did not stabilize within {MaxRounds} rounds");
     }
 
-    /// <summary>Ticks the nodes for the given time, or until <paramref name="then"/> returns false.</summary>
-    private void Pass(TimeSpan time, IReadOnlyList<CoreNode> nodes, Func<bool>? then = null)
+    /// <summary>Ticks the nodes for the given time, or until <paramref name="afterTick"/> returns false.</summary>
+    private void Advance(TimeSpan time, IReadOnlyList<CoreNode> nodes, Func<bool>? afterTick = null)
     {
         var begin = Cluster.Now;
         while (Cluster.Now < begin + time)
@@ -175,14 +175,14 @@ internal sealed partial class TraceInterpreter
                 Turn(node, Core.Raft.Tick.Instance);
             }
 
-            if (then is not null && !then()) return;
+            if (afterTick is not null && !afterTick()) return;
         }
     }
 }
 
 internal static class DiskQueue
 {
-    public static bool TryPeekSequence(this IReadOnlyCollection<Persist> disk, out long sequence)
+    public static bool TryPeekSequence(this IReadOnlyCollection<PersistRequest> disk, out long sequence)
     {
         sequence = disk.FirstOrDefault()?.Sequence ?? 0;
         return disk.Count > 0;

@@ -27,9 +27,9 @@ internal sealed class TraceNodes
 
     public IEnumerable<string> Names => _nodes.Select(n => n.Name);
 
-    public string NameOf(MemberId id) => _nodes[(int)id.Value - 1].Name;
+    public string GetName(MemberId id) => _nodes[(int)id.Value - 1].Name;
 
-    public int NumberOf(string name)
+    public int GetNumber(string name)
     {
         var at = _nodes.FindIndex(n => n.Name == name);
         return at >= 0 ? at + 1 : throw new TraceException($"no node is named '{name}'; there are: {string.Join(' ', Names)}");
@@ -67,17 +67,17 @@ internal sealed class TraceNodes
 
     public bool Has(string name) => _nodes.Exists(n => n.Name == name);
 
-    public DurableState DurableOf(int number)
+    public DurableState GetDurableState(int number)
     {
         var node = _nodes[number - 1];
         if (node.IsFresh) return DurableState.Empty;
         return new(new(node.Term, MemberId.None, true, CoreCluster.View(Count)), Entries(node.LogTerms));
     }
 
-    public static long Number(string word, long most) =>
-        long.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= most
+    public static long Number(string word, long max) =>
+        long.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= max
             ? number
-            : throw new TraceException($"'{word}' is not a number from 0 to {most}");
+            : throw new TraceException($"'{word}' is not a number from 0 to {max}");
 
     private List<string> NewNames(TraceCommand command)
     {

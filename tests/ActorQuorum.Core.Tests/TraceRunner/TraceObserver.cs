@@ -20,9 +20,9 @@ internal sealed class TraceObserver
         _report = report;
         _text = text;
         _nameOf = nameOf;
-        cluster.WatchSent = (_, message) => _sent.Add(message);
-        cluster.Watch = TurnEnded;
-        cluster.WatchInstalled = Installed;
+        cluster.OnSent = (_, message) => _sent.Add(message);
+        cluster.OnTurnEnded = TurnEnded;
+        cluster.OnInstalled = Installed;
     }
 
     /// <summary>
@@ -37,11 +37,11 @@ internal sealed class TraceObserver
         _sent.Clear();
     }
 
-    public string Work(CoreNode node, Persist persist)
+    public string FormatWrite(CoreNode node, PersistRequest persist)
     {
         var words = new List<string>();
         if (persist.State is { } state) words.Add(_text.State(state, node.State));
-        if (persist.Base is { } begin) words.Add($"{(begin.IsReset ? "replaced-by" : "compact-to")}={begin.Index}:{begin.Term}");
+        if (persist.Base is { } newBase) words.Add($"{(newBase.IsReset ? "replaced-by" : "compact-to")}={newBase.Index}:{newBase.Term}");
         if (persist.TruncateFrom > 0) words.Add($"truncate={persist.TruncateFrom}");
         if (!persist.Entries.IsEmpty) words.Add($"entries=({TraceText.Names(persist.Entries)})");
         return words.Count == 0 ? "nothing new" : string.Join(' ', words);
@@ -83,7 +83,7 @@ internal sealed class TraceObserver
         foreach (var id in node.Refused.Skip(seen.Refused)) yield return $"refuses request {id}";
         foreach (var refused in node.ChangesRefused.Skip(seen.ChangesRefused))
             yield return $"refuses request {refused.RequestId}: {refused.Text}";
-        foreach (var configuration in Changed(node, seen)) yield return $"uses {configuration}";
+        foreach (var configuration in GetNewConfigurations(node, seen)) yield return $"uses {configuration}";
         var commit = node.CommitIndex;
         if (commit > seen.CommitIndex) yield return $"commits up to {commit}:{node.Core.Log.TermAt(commit)}";
         foreach (var read in node.Reads.Skip(seen.Reads))
@@ -94,7 +94,7 @@ internal sealed class TraceObserver
     }
 
     /// <summary>Returns the new configurations, skipping those that differ only in incarnations or commit status.</summary>
-    private IEnumerable<string> Changed(CoreNode node, PrintedState seen)
+    private IEnumerable<string> GetNewConfigurations(CoreNode node, PrintedState seen)
     {
         foreach (var configuration in node.Configurations.Skip(seen.Configurations))
         {
@@ -110,11 +110,11 @@ internal sealed class TraceObserver
         seen.Sequence = persist.Sequence;
         if (!IsDiskManual(node))
         {
-            _report.Detail($"persists {Work(node, persist)}");
+            _report.Detail($"persists {FormatWrite(node, persist)}");
             return;
         }
 
-        _report.Detail($"hands disk #{persist.Sequence}: {Work(node, persist)}");
+        _report.Detail($"hands disk #{persist.Sequence}: {FormatWrite(node, persist)}");
         foreach (var message in persist.OnceDurable) _report.Detail($"  then sends {_nameOf(message.To)}: {_text.Message(message)}");
     }
 

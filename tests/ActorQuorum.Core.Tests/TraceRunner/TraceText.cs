@@ -45,7 +45,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         _ => throw new TraceException($"cannot format the message {message.GetType().Name}"),
     };
 
-    public string RoleChange(RoleChange change) => $"becomes {Role(change.To)} {Of(change)}: {Cause(change)}";
+    public string RoleChange(RoleChange change) => $"becomes {Role(change.To)} {FormatTerm(change)}: {Cause(change)}";
 
     public string Vote(MemberId id) => id.IsNone ? "-" : nameOf(id);
 
@@ -71,7 +71,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
 
     public static string Role(Role role) => role == ActorQuorum.Role.PreCandidate ? "pre-candidate" : role.ToString().ToLowerInvariant();
 
-    private static string Of(RoleChange change) =>
+    private static string FormatTerm(RoleChange change) =>
         change.To == ActorQuorum.Role.Leader ? $"of term {change.Term}" : $"in term {change.Term}";
 
     private string Cause(RoleChange change) => change.Cause switch
@@ -116,7 +116,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         var isFounding = !membership.IsJoint && membership.Members.All(m => m.IsVoter)
             && membership.Voters.Select(v => (int)v.Id.Value).SequenceEqual(Enumerable.Range(1, founders()));
         if (!isFounding) return Configuration(membership);
-        var rebound = membership.Voters.Where(m => m.Incarnation != CoreCluster.IncarnationOf((int)m.Id.Value)).ToList();
+        var rebound = membership.Voters.Where(m => m.Incarnation != CoreCluster.GetIncarnation((int)m.Id.Value)).ToList();
         return rebound.Count == 0 ? "founders" : $"binds {View(rebound)}";
     }
 

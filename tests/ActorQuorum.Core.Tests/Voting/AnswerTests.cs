@@ -47,19 +47,19 @@ public sealed class AnswerTests
     public void A_pause_of_the_node_does_not_make_a_silent_peer_live()
     {
         var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
-        node.Hear(A, Unanswering);
-        node.Hear(A);
+        node.Receive(A, WithoutEcho);
+        node.Receive(A);
         var echoed = TimeSpan.Zero;
-        node.Run(0.1, () => node.Hear(A, beat => beat with { EchoedAt = echoed = beat.EchoedAt }));
-        node.Run(2, () => node.Hear(A, beat => beat with { EchoedAt = echoed }));
+        node.Run(0.1, () => node.Receive(A, beat => beat with { EchoedAt = echoed = beat.EchoedAt }));
+        node.Run(2, () => node.Receive(A, beat => beat with { EchoedAt = echoed }));
         node.Events.OfType<MemberLost>().Count().ShouldBe(1);
 
         node.Pause(1);
-        node.Hear(A, beat => beat with { EchoedAt = echoed });
-        node.Run(0.5, () => node.Hear(A, beat => beat with { EchoedAt = echoed }));
-        node.Events.ShouldNotContain(happened => happened is MemberReturned);
+        node.Receive(A, beat => beat with { EchoedAt = echoed });
+        node.Run(0.5, () => node.Receive(A, beat => beat with { EchoedAt = echoed }));
+        node.Events.ShouldNotContain(e => e is MemberReturned);
 
-        static Beat Unanswering(Beat beat) => beat with { EchoedAt = TimeSpan.Zero };
+        static Beat WithoutEcho(Beat beat) => beat with { EchoedAt = TimeSpan.Zero };
     }
 
     private MessageReceived Beat(TimeSpan echoed) => new(new Beat(

@@ -16,9 +16,9 @@ public sealed class CostRowTests
         _cluster.StartMany(4);
         _cluster.RunUntil(() => Agree("A", 4), 5, "four agree");
         _cluster.RunFor(1);
-        var before = _cluster.Running.Sum(node => node.Core.Sent);
+        var before = _cluster.Running.Sum(node => node.Core.LastSentSequence);
         _cluster.RunFor(10);
-        (_cluster.Running.Sum(node => node.Core.Sent) - before).ShouldBeInRange(540, 690);
+        (_cluster.Running.Sum(node => node.Core.LastSentSequence) - before).ShouldBeInRange(540, 690);
     }
 
     [Fact]
@@ -28,7 +28,7 @@ public sealed class CostRowTests
         _cluster.RunUntil(() => _cluster.Running.All(node => node.Master is not null), 5, "three agree");
         _cluster.Start("n3", configure: options => options with { MaxMembers = 3 });
         _cluster.RunFor(3);
-        _cluster["n0"].Events.ShouldContain(happened => happened is MemberRefused && ((MemberRefused)happened).Why == RefusalReason.Full);
+        _cluster["n0"].Events.ShouldContain(e => e is MemberRefused && ((MemberRefused)e).Why == RefusalReason.Full);
         _cluster["n0"].Core.Roster.Members.Length.ShouldBe(3);
     }
 
@@ -37,9 +37,9 @@ public sealed class CostRowTests
     {
         var options = new VotingOptions { Self = Member("A", "x", 1) };
         options.DriftBound.ShouldBe(0.23, 0.01);
-        Should.Throw<ArgumentException>(() => (options with { LostAfter = TimeSpan.FromMilliseconds(550) }).Checked())
+        Should.Throw<ArgumentException>(() => (options with { LostAfter = TimeSpan.FromMilliseconds(550) }).Validate())
             .Message.ShouldContain("two masters could act at the same time");
-        Should.Throw<ArgumentException>(() => (options with { Heartbeat = TimeSpan.FromMilliseconds(300) }).Checked());
+        Should.Throw<ArgumentException>(() => (options with { Heartbeat = TimeSpan.FromMilliseconds(300) }).Validate());
     }
 
     private static VotingMember Member(string name, string host, int port) => new(new MemberId((ulong)port), name, host, port, 1000);

@@ -9,30 +9,30 @@ namespace ActorQuorum.Core.Tests.Voting;
 public sealed class CounterTests
 {
     private const long Poison = 1L << 60;
-    private static readonly VotingMember Stranger = VotingCoreRig.Member("X", 99);
+    private static readonly VotingMember UnknownPeer = VotingCoreRig.Member("X", 99);
     private readonly VotingCoreCluster _cluster = new();
 
     [Fact]
     public void A_beat_with_an_impossible_counter_does_not_prevent_later_elections() =>
         ElectAfter(to => new Beat(
-            Stranger.Id, to, 1, TimeSpan.FromSeconds(1), TimeSpan.Zero, VotingEpoch.None, MemberId.None, ClaimState.None, default,
-            Stranger.Id, VotingMetric.EarliestBirth, Poison, FormationId.None, 0, Participation.Ordinary, 0));
+            UnknownPeer.Id, to, 1, TimeSpan.FromSeconds(1), TimeSpan.Zero, VotingEpoch.None, MemberId.None, ClaimState.None, default,
+            UnknownPeer.Id, VotingMetric.EarliestBirth, Poison, FormationId.None, 0, Participation.Ordinary, 0));
 
     [Fact]
     public void A_roster_with_an_impossible_counter_does_not_prevent_later_elections() =>
         ElectAfter(to => new RosterUpdate(
-            Stranger.Id, to, 1, TimeSpan.FromSeconds(1), new(new(1, 1), Poison), ClaimState.Acting, Roster.Empty));
+            UnknownPeer.Id, to, 1, TimeSpan.FromSeconds(1), new(new(1, 1), Poison), ClaimState.Acting, Roster.Empty));
 
     [Fact]
     public void A_goodbye_with_an_impossible_counter_does_not_prevent_later_elections() =>
-        ElectAfter(to => new Goodbye(Stranger.Id, to, VotingEpoch.None, true, Poison));
+        ElectAfter(to => new Goodbye(UnknownPeer.Id, to, VotingEpoch.None, true, Poison));
 
     [Fact]
     public void A_high_but_possible_counter_is_accepted()
     {
         var node = new VotingCoreRig(new() { Self = VotingCoreRig.Member("A", 1) });
-        node.Hear(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000 });
-        node.Run(4, () => node.Hear(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
+        node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000 });
+        node.Run(4, () => node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
         node.Persists.Last().Epoch.Counter.ShouldBe(1_000_000_001);
     }
 
@@ -42,8 +42,8 @@ public sealed class CounterTests
         _cluster.RunUntil(() => IsAgreed("A", 3), 5, "three agree");
         foreach (var node in _cluster.Running)
         {
-            node.Take(new PeerFound(Stranger));
-            node.Take(new MessageReceived(poison(node.Self.Id)));
+            node.Handle(new PeerFound(UnknownPeer));
+            node.Handle(new MessageReceived(poison(node.Self.Id)));
         }
 
         _cluster.RunFor(1);

@@ -22,7 +22,7 @@ public sealed class DispatchTests
         if (crashed.Length > 0) _cluster[crashed].Crash();
         _cluster.RunFor(1.5);
         var (roles, epoch) = (a.Roles.Count, a.Core.ActingEpoch);
-        foreach (var name in leaving.Split(',')) _cluster[name].Dispatch();
+        foreach (var name in leaving.Split(',')) _cluster[name].Leave();
         for (var step = 0; step < 300; step++)
         {
             _cluster.RunFor(0.01);

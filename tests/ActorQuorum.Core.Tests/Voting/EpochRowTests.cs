@@ -12,10 +12,10 @@ public sealed class EpochRowTests
     [Trait("Row", "QC-12")]
     public void Only_one_of_several_new_nodes_acts_as_master()
     {
-        var stations = _cluster.StartMany(5);
+        var nodes = _cluster.StartMany(5);
         _cluster.RunFor(10);
-        stations.Count(node => node.Roles.Exists(change => change.To == VotingRole.Master)).ShouldBe(1);
-        stations.ShouldAllBe(node => node.Roles.Count == 1);
+        nodes.Count(node => node.Roles.Exists(change => change.To == VotingRole.Master)).ShouldBe(1);
+        nodes.ShouldAllBe(node => node.Roles.Count == 1);
     }
 
     [Fact]
@@ -28,12 +28,12 @@ public sealed class EpochRowTests
         _cluster.Cut(["A"], ["B"]);
         _cluster.RunFor(3);
         _cluster.Masters.Length.ShouldBe(2);
-        var elder = _cluster["A"].Core.ActingEpoch;
+        var olderEpoch = _cluster["A"].Core.ActingEpoch;
         _cluster.Heal();
         _cluster.RunUntil(() => Agree("A", 2), 5, "the formations merge");
         _cluster["B"].Roles.Last(change => change.From == VotingRole.Master).To.ShouldBe(VotingRole.None);
-        _cluster["A"].Core.ActingEpoch.Formation.ShouldBe(elder.Formation);
-        _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(elder.Counter, "B had already used the same counter");
+        _cluster["A"].Core.ActingEpoch.Formation.ShouldBe(olderEpoch.Formation);
+        _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(olderEpoch.Counter, "B had already used the same counter");
     }
 
     [Fact]

@@ -16,29 +16,29 @@ public sealed class FormationChangeTests
     public void A_member_that_moves_to_another_formation_is_logged_once()
     {
         var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
-        node.Run(0.5, () => node.Hear(A));
-        node.HearRoster(A, Epoch, ClaimState.Claiming, node.RosterOf(new(1, 1), A, B, C));
+        node.Run(0.5, () => node.Receive(A));
+        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C));
         node.MakeDurable();
         node.Run(0.5, () =>
         {
-            node.Hear(A, InOurs);
-            node.Hear(C, InOurs);
+            node.Receive(A, InSameFormation);
+            node.Receive(C, InSameFormation);
         });
         node.Run(0.5, () =>
         {
-            node.Hear(A, InOurs);
-            node.Hear(C, InAnother);
+            node.Receive(A, InSameFormation);
+            node.Receive(C, InOtherFormation);
         });
         node.Events.OfType<MemberLeft>().ShouldBe([new MemberLeft(C, new(500, 1))]);
     }
 
-    private static Beat InOurs(Beat beat) => beat with
+    private static Beat InSameFormation(Beat beat) => beat with
     {
         Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None,
         Stamp = new(1, 1), Counter = 1, Vote = A.Id,
     };
 
-    private static Beat InAnother(Beat beat) => beat with
+    private static Beat InOtherFormation(Beat beat) => beat with
     {
         Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77),
     };

@@ -15,14 +15,14 @@ public sealed class LeavingRowTests
         _cluster.StartMany(3);
         _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
         _cluster.Cut(["C"], ["A", "B"]);
-        _cluster["C"].Dispatch();
+        _cluster["C"].Leave();
         _cluster.RunFor(0.3);
         _cluster["C"].IsRunning.ShouldBeTrue();
         _cluster.Heal();
         _cluster.RunFor(0.5);
         _cluster["C"].Stop!.Reason.ShouldBe(VotingStopReason.Dispatched);
         _cluster["A"].Core.Dispatched.Select(member => member.Name).ShouldBe(["C"]);
-        _cluster["B"].Events.ShouldNotContain(happened => happened is MemberLost);
+        _cluster["B"].Events.ShouldNotContain(e => e is MemberLost);
     }
 
     [Fact]
@@ -32,7 +32,7 @@ public sealed class LeavingRowTests
         _cluster.StartMany(2);
         _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
         _cluster.Cut(["A"], ["B"]);
-        _cluster["B"].Dispatch();
+        _cluster["B"].Leave();
         _cluster.RunUntil(() => !_cluster["B"].IsRunning, 1.2, "B stops");
     }
 

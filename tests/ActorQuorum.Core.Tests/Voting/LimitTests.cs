@@ -7,7 +7,7 @@ namespace ActorQuorum.Core.Tests.Voting;
 /// <summary>Limits on the number of known nodes.</summary>
 public sealed class LimitTests
 {
-    private const int Most = 10;
+    private const int MemberLimit = 10;
     private static readonly VotingMember A = VotingCoreRig.Member("A", 1);
     private static readonly VotingMember B = VotingCoreRig.Member("B", 2);
     private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
@@ -17,7 +17,7 @@ public sealed class LimitTests
     public void A_roster_with_too_many_members_is_refused()
     {
         var node = Limited();
-        node.HearRoster(A, Epoch, ClaimState.Claiming, node.RosterOf(new(1, 1), [A, B, .. Strangers(Most - 1)]));
+        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), [A, B, .. UnknownPeers(MemberLimit - 1)]));
         node.Core.Epoch.ShouldBe(VotingEpoch.None);
         node.Core.Others.Length.ShouldBe(1);
         node.Events.OfType<MemberRefused>().ShouldBe([new MemberRefused(B, RefusalReason.Full, null)]);
@@ -27,11 +27,11 @@ public sealed class LimitTests
     public void The_members_of_a_roster_replace_other_known_nodes()
     {
         var node = Limited();
-        foreach (var stranger in Strangers(Most)) node.Take(new PeerFound(stranger));
-        node.Core.Others.Length.ShouldBe(Most - 1);
-        node.HearRoster(A, Epoch, ClaimState.Claiming, node.RosterOf(new(1, 1), A, B, C, VotingCoreRig.Member("D", 4)));
+        foreach (var peer in UnknownPeers(MemberLimit)) node.Handle(new PeerFound(peer));
+        node.Core.Others.Length.ShouldBe(MemberLimit - 1);
+        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C, VotingCoreRig.Member("D", 4)));
         node.Core.Epoch.ShouldBe(Epoch);
-        node.Core.Others.Length.ShouldBe(Most - 1);
+        node.Core.Others.Length.ShouldBe(MemberLimit - 1);
         node.Core.Others.Where(other => other.IsInRoster).Select(other => other.Member.Name).ShouldBe(["A", "C", "D"]);
     }
 
@@ -39,14 +39,14 @@ public sealed class LimitTests
     public void Many_silent_nodes_do_not_keep_a_real_one_out()
     {
         var node = Limited();
-        foreach (var stranger in Strangers(Most)) node.Take(new PeerFound(stranger));
+        foreach (var peer in UnknownPeers(MemberLimit)) node.Handle(new PeerFound(peer));
         node.Run(4, () =>
         {
-            node.Hear(A);
-            if (node.Now > TimeSpan.FromSeconds(3.7)) node.Hear(C);
+            node.Receive(A);
+            if (node.Now > TimeSpan.FromSeconds(3.7)) node.Receive(C);
         });
         node.Core.Others.Where(other => other.State == MemberState.Live).Select(other => other.Member.Name).ShouldBe(["A", "C"]);
-        node.Core.Others.Length.ShouldBe(Most - 1);
+        node.Core.Others.Length.ShouldBe(MemberLimit - 1);
     }
 
     [Fact]
@@ -54,23 +54,23 @@ public sealed class LimitTests
     public void A_member_that_moved_to_another_formation_is_not_forgotten()
     {
         var node = Limited();
-        node.HearRoster(A, Epoch, ClaimState.Claiming, node.RosterOf(new(1, 1), A, B, C));
+        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C));
         node.MakeDurable();
         node.Run(0.5, () =>
         {
             HearMaster();
-            node.Hear(C, InOurs);
+            node.Receive(C, InSameFormation);
         });
         node.Run(0.5, () =>
         {
             HearMaster();
-            node.Hear(C, InAnother);
+            node.Receive(C, InOtherFormation);
         });
         node.Run(32, HearMaster);
         node.Core.Roster.Contains(C.Id).ShouldBeTrue();
         node.Core.Others.Select(other => other.Member).ShouldContain(C, "otherwise it would count as a member again");
 
-        void HearMaster() => node.Hear(A, InOurs);
+        void HearMaster() => node.Receive(A, InSameFormation);
     }
 
     [Fact]
@@ -78,8 +78,8 @@ public sealed class LimitTests
     public void A_node_that_left_stays_connected_for_a_while()
     {
         var node = new VotingCoreRig(new() { Self = B, LostAfter = TimeSpan.FromSeconds(4), OnMinority = OnMinority.Wait });
-        node.Run(0.5, () => node.Hear(A));
-        node.Take(new MessageReceived(new Goodbye(A.Id, B.Id, VotingEpoch.None, false, 0)));
+        node.Run(0.5, () => node.Receive(A));
+        node.Handle(new MessageReceived(new Goodbye(A.Id, B.Id, VotingEpoch.None, false, 0)));
         node.Run(3);
         node.Disconnected.ShouldBeEmpty();
         node.Run(2);
@@ -88,22 +88,22 @@ public sealed class LimitTests
 
     private static VotingCoreRig Limited()
     {
-        var node = new VotingCoreRig(new() { Self = B, MaxMembers = Most, OnMinority = OnMinority.Wait });
-        node.Run(0.5, () => node.Hear(A));
+        var node = new VotingCoreRig(new() { Self = B, MaxMembers = MemberLimit, OnMinority = OnMinority.Wait });
+        node.Run(0.5, () => node.Receive(A));
         return node;
     }
 
-    private static Beat InOurs(Beat beat) => beat with
+    private static Beat InSameFormation(Beat beat) => beat with
     {
         Epoch = Epoch, Master = A.Id, ClaimState = beat.From == A.Id ? ClaimState.Acting : ClaimState.None,
         Stamp = new(1, 1), Counter = 1, Vote = A.Id,
     };
 
-    private static Beat InAnother(Beat beat) => beat with
+    private static Beat InOtherFormation(Beat beat) => beat with
     {
         Epoch = new(new(500, 1), 3), Master = new MemberId(77), Stamp = new(3, 1), Counter = 3, Vote = new MemberId(77),
     };
 
-    private static IEnumerable<VotingMember> Strangers(int count) =>
+    private static IEnumerable<VotingMember> UnknownPeers(int count) =>
         Enumerable.Range(0, count).Select(i => VotingCoreRig.Member($"s{i}", 100 + (ulong)i));
 }

@@ -14,8 +14,8 @@ public sealed class MeetAndVoteRowTests
     public void One_datagram_is_enough_for_all_nodes_to_connect()
     {
         _cluster.LostDatagrams = 1000;
-        var stations = _cluster.StartMany(4);
-        for (var i = 1; i < 4; i++) stations[i].Take(new PeerFound(stations[0].Self));
+        var nodes = _cluster.StartMany(4);
+        for (var i = 1; i < 4; i++) nodes[i].Handle(new PeerFound(nodes[0].Self));
         _cluster.RunUntil(() => Agree("A", 4), 5, "all agree");
     }
 

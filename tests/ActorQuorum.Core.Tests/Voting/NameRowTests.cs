@@ -40,7 +40,7 @@ public sealed class NameRowTests
     [InlineData("узел")]
     public void Names_can_be_long_and_in_any_script(string name)
     {
-        var longest = string.Concat(Enumerable.Repeat(name, VotingOptions.NameLength))[..VotingOptions.NameLength];
+        var longest = string.Concat(Enumerable.Repeat(name, VotingOptions.MaxNameLength))[..VotingOptions.MaxNameLength];
         _cluster.Start(longest);
         _cluster.RunFor(0.01);
         _cluster.Start(name);

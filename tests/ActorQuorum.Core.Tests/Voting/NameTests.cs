@@ -22,7 +22,7 @@ public sealed class NameTests
         var node = Member(OldB, new(1, 1), 1);
         node.Run(0.5, () => Hear(node, NewB, counter, new(counter, version)));
         node.Sent.OfType<Refusal>().ShouldBeEmpty();
-        node.Take(new MessageReceived(new Refusal(NewB.Id, OldB.Id, RefusalReason.NameTaken, NewB, node.Core.Epoch)));
+        node.Handle(new MessageReceived(new Refusal(NewB.Id, OldB.Id, RefusalReason.NameTaken, NewB, node.Core.Epoch)));
         node.Run(2);
         node.Stop!.Reason.ShouldBe(VotingStopReason.NameTaken);
     }
@@ -40,14 +40,14 @@ public sealed class NameTests
     private static VotingCoreRig Member(VotingMember self, RosterStamp stamp, long counter)
     {
         var node = new VotingCoreRig(new() { Self = self, OnMinority = OnMinority.Wait });
-        node.Run(0.5, () => node.Hear(A));
-        node.HearRoster(A, new(Formation, counter), ClaimState.Claiming, node.RosterOf(stamp, A, self, C));
+        node.Run(0.5, () => node.Receive(A));
+        node.ReceiveRoster(A, new(Formation, counter), ClaimState.Claiming, node.CreateRoster(stamp, A, self, C));
         node.MakeDurable();
         return node;
     }
 
     private static void Hear(VotingCoreRig node, VotingMember from, long counter, RosterStamp stamp) =>
-        node.Hear(from, beat => beat with
+        node.Receive(from, beat => beat with
         {
             Epoch = new(Formation, counter), Master = A.Id, Stamp = stamp, Counter = counter, Vote = A.Id,
         });

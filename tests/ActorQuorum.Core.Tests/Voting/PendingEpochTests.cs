@@ -21,9 +21,9 @@ public sealed class PendingEpochTests
     public void A_node_requests_to_join_after_its_promise_is_durable()
     {
         var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
-        node.Run(0.5, () => node.Hear(A));
-        var roster = node.RosterOf(new(1, 1), A, B);
-        node.HearRoster(A, Younger, ClaimState.Claiming, roster);
+        node.Run(0.5, () => node.Receive(A));
+        var roster = node.CreateRoster(new(1, 1), A, B);
+        node.ReceiveRoster(A, Younger, ClaimState.Claiming, roster);
         node.Persists.Select(persist => persist.Epoch).ShouldBe([Younger]);
         node.Sent.Clear();
 
@@ -36,7 +36,7 @@ public sealed class PendingEpochTests
         node.Run(0.2, HearElder);
         node.Beats.Last().Joining.ShouldBe(Elder.Formation, "the node asks to join once its promise is durable");
 
-        void HearElder() => node.Hear(C, beat => beat with
+        void HearElder() => node.Receive(C, beat => beat with
         {
             Epoch = Elder, Master = C.Id, ClaimState = ClaimState.Acting, Counter = Elder.Counter, Stamp = new(7, 1),
         });

@@ -18,17 +18,17 @@ public sealed class RosterVoteTests
     {
         var node = new VotingCoreRig(new() { Self = B });
         node.Run(0.5, HearMaster);
-        node.HearRoster(A, Epoch, ClaimState.Acting, node.RosterOf(new(1, 1), A, B));
+        node.ReceiveRoster(A, Epoch, ClaimState.Acting, node.CreateRoster(new(1, 1), A, B));
         node.MakeDurable();
         node.Run(0.5, HearMaster);
         node.Beats.Last().Vote.ShouldBe(A.Id);
 
         var before = node.Sent.Count;
-        node.HearRoster(A, Epoch, ClaimState.Acting, node.RosterOf(new(1, 2), A, B, C));
+        node.ReceiveRoster(A, Epoch, ClaimState.Acting, node.CreateRoster(new(1, 2), A, B, C));
         node.Run(0.2);
         node.Sent.Skip(before).OfType<Beat>().Select(beat => beat.Vote).Distinct().ShouldBe([A.Id]);
 
-        void HearMaster() => node.Hear(A, beat => beat with
+        void HearMaster() => node.Receive(A, beat => beat with
         {
             Epoch = Epoch, Master = A.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
         });

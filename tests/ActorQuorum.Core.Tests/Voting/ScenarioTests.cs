@@ -32,7 +32,7 @@ public sealed class ScenarioTests
     [Trait("Row", "QC-5")]
     public void One_of_two_nodes_is_killed_and_the_other_stops()
     {
-        var (a, b) = Two();
+        var (a, b) = StartTwo();
         b.Crash();
         _cluster.RunUntil(() => !a.IsRunning, 3, "A stops");
         a.Stop!.Reason.ShouldBe(VotingStopReason.MoreLostThanLive);
@@ -43,18 +43,18 @@ public sealed class ScenarioTests
     [Trait("Row", "QC-6")]
     public void A_node_that_left_can_return_on_another_port()
     {
-        var (a, b) = Two();
-        b.Dispatch();
+        var (a, b) = StartTwo();
+        b.Leave();
         _cluster.RunUntil(() => !b.IsRunning, 2, "B is gone");
-        a.Events.ShouldContain(happened => happened is MemberDispatched);
+        a.Events.ShouldContain(e => e is MemberDispatched);
         _cluster.RunFor(3);
         a.IsActing.ShouldBeTrue();
         a.Core.Dispatched.Select(member => member.Name).ShouldBe(["B"]);
         _cluster.Start("B", 9999);
         Settle("A", 2);
         a.Core.Dispatched.ShouldBeEmpty();
-        a.Events.ShouldContain(happened => happened is MemberReturned);
-        a.Events.ShouldNotContain(happened => happened is MemberLost);
+        a.Events.ShouldContain(e => e is MemberReturned);
+        a.Events.ShouldNotContain(e => e is MemberLost);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class ScenarioTests
     {
         _cluster.StartMany(3);
         Settle("A", 3);
-        _cluster["B"].Dispatch();
+        _cluster["B"].Leave();
         _cluster.RunFor(3);
         Settle("A", 2);
         _cluster.Start("B", 9000);
@@ -86,7 +86,7 @@ public sealed class ScenarioTests
         Settle("A", 3);
         _cluster["C"].Crash();
         _cluster.RunFor(2);
-        _cluster["A"].Events.ShouldContain(happened => happened is MemberLost);
+        _cluster["A"].Events.ShouldContain(e => e is MemberLost);
         _cluster["A"].Core.Dispatched.ShouldBeEmpty();
         _cluster["A"].Core.Others.Single(other => other.Member.Name == "C").State.ShouldBe(MemberState.Lost);
     }
@@ -97,10 +97,10 @@ public sealed class ScenarioTests
     {
         _cluster.StartMany(3);
         Settle("A", 3);
-        _cluster["C"].Dispatch();
+        _cluster["C"].Leave();
         _cluster.RunFor(3);
         _cluster["A"].Core.Dispatched.Select(member => member.Name).ShouldBe(["C"]);
-        _cluster["A"].Events.ShouldNotContain(happened => happened is MemberLost);
+        _cluster["A"].Events.ShouldNotContain(e => e is MemberLost);
         _cluster["A"].Core.Roster.Members.Length.ShouldBe(2);
     }
 
@@ -159,18 +159,18 @@ public sealed class ScenarioTests
     {
         _cluster.StartMany(3);
         Settle("A", 3);
-        _cluster["A"].Dispatch();
+        _cluster["A"].Leave();
         _cluster.RunUntil(() => _cluster["B"].IsActing, 0.5, "B is master").ShouldBeLessThan(TimeSpan.FromSeconds(0.5));
         _cluster.RunFor(1);
         _cluster["A"].Stop!.Reason.ShouldBe(VotingStopReason.Dispatched);
         Settle("B", 2);
     }
 
-    private (VotingCoreNode A, VotingCoreNode B) Two()
+    private (VotingCoreNode A, VotingCoreNode B) StartTwo()
     {
-        var stations = _cluster.StartMany(2);
+        var nodes = _cluster.StartMany(2);
         Settle("A", 2);
-        return (stations[0], stations[1]);
+        return (nodes[0], nodes[1]);
     }
 
     private void Settle(string master, int members) =>

@@ -33,8 +33,8 @@ public sealed class SplitTests
         node.Stop.ShouldBeNull();
         node.Persists.ShouldBeEmpty("two of five are not a majority");
         foreach (var name in new[] { "C", "D", "E" })
-            node.Take(new MessageReceived(new Goodbye(Member("A", name).Id, node.Core.Self.Id, VotingEpoch.None, true, 0)));
-        node.Run(1, () => node.Hear(Member("A", "B"), VotesFor("A", "A")));
+            node.Handle(new MessageReceived(new Goodbye(Member("A", name).Id, node.Core.Self.Id, VotingEpoch.None, true, 0)));
+        node.Run(1, () => node.Receive(Member("A", "B"), VotesFor("A", "A")));
         node.Persists.Single().Epoch.Counter.ShouldBe(1);
         node.Core.Roster.Members.Select(entry => entry.Member.Name).ShouldBe(["A", "B"]);
     }
@@ -48,12 +48,12 @@ public sealed class SplitTests
         node.Events.OfType<MajorityAwaited>().Count().ShouldBe(1);
 
         var (a, epoch) = (Member("E", "A"), new VotingEpoch(new(5000, 1), 1));
-        node.Run(0.3, () => node.Hear(a, beat => beat with
+        node.Run(0.3, () => node.Receive(a, beat => beat with
         {
             Epoch = epoch, Master = a.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
         }));
         node.Beats.Last().Joining.ShouldBe(epoch.Formation);
-        node.HearRoster(a, epoch, ClaimState.Acting, node.RosterOf(new(1, 2), a, Member("E", "B"), node.Core.Self));
+        node.ReceiveRoster(a, epoch, ClaimState.Acting, node.CreateRoster(new(1, 2), a, Member("E", "B"), node.Core.Self));
         node.MakeDurable();
         node.Core.Epoch.ShouldBe(epoch);
         node.Core.Participation.ShouldBe(Participation.Ordinary);
@@ -81,7 +81,7 @@ public sealed class SplitTests
     private static void HearOthers(VotingCoreRig node, string self)
     {
         foreach (var (name, vote) in new[] { ("A", "A"), ("B", "A"), ("C", "C"), ("D", "C"), ("E", "E") })
-            if (name != self) node.Hear(Member(self, name), VotesFor(self, vote));
+            if (name != self) node.Receive(Member(self, name), VotesFor(self, vote));
     }
 
     private static Func<Beat, Beat> VotesFor(string self, string vote) => beat => beat with { Vote = Member(self, vote).Id };

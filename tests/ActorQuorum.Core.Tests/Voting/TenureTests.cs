@@ -12,9 +12,9 @@ public sealed class TenureTests
     [Fact]
     public void A_higher_epoch_of_the_same_master_is_reported_but_is_not_a_new_master()
     {
-        var stations = _cluster.StartMany(3);
-        _cluster.RunUntil(() => stations.All(node => node.Master == "A" && node.Core.Roster.Members.Length == 3), 6, "three agree");
-        var (a, c) = (stations[0], stations[2]);
+        var nodes = _cluster.StartMany(3);
+        _cluster.RunUntil(() => nodes.All(node => node.Master == "A" && node.Core.Roster.Members.Length == 3), 6, "three agree");
+        var (a, c) = (nodes[0], nodes[2]);
         var epoch = a.Core.ActingEpoch;
         _cluster["B"].Crash();
         _cluster.RunFor(3);
@@ -34,15 +34,15 @@ public sealed class TenureTests
     [Fact]
     public void A_master_that_resigned_and_returned_is_reported_again()
     {
-        var stations = _cluster.StartMany(3);
-        _cluster.RunUntil(() => stations.All(node => node.Master == "A" && node.Core.Roster.Members.Length == 3), 6, "three agree");
+        var nodes = _cluster.StartMany(3);
+        _cluster.RunUntil(() => nodes.All(node => node.Master == "A" && node.Core.Roster.Members.Length == 3), 6, "three agree");
         _cluster.Cut(["A"], ["B", "C"]);
         _cluster.RunFor(0.7);
         _cluster.Heal();
         _cluster.RunUntil(
-            () => stations.All(node => node.Master == "A" && node.Core.Epoch == stations[0].Core.ActingEpoch), 6, "A is master again");
+            () => nodes.All(node => node.Master == "A" && node.Core.Epoch == nodes[0].Core.ActingEpoch), 6, "A is master again");
 
-        stations[0].Events.OfType<MasterSet>().Count().ShouldBe(2);
-        stations[0].Roles.Select(change => change.To).ShouldBe([VotingRole.Master, VotingRole.None, VotingRole.Master]);
+        nodes[0].Events.OfType<MasterSet>().Count().ShouldBe(2);
+        nodes[0].Roles.Select(change => change.To).ShouldBe([VotingRole.Master, VotingRole.None, VotingRole.Master]);
     }
 }

@@ -28,20 +28,20 @@ public sealed partial class BadSnapshotTests : IDisposable
     [InlineData("none")]
     public async Task A_damaged_snapshot_is_neither_shown_nor_restored(string damage)
     {
-        var whole = Write("whole.snap");
+        var intact = Write("whole.snap");
         var file = _folder.Write("bad.snap", "");
         await File.WriteAllBytesAsync(file, damage switch
         {
-            "cut" => whole[..^700],
-            "flipped" => [.. whole.Select((value, at) => at == 300 ? (byte)(value ^ 8) : value)],
-            "longer" => [.. whole, 0],
+            "cut" => intact[..^700],
+            "flipped" => [.. intact.Select((value, at) => at == 300 ? (byte)(value ^ 8) : value)],
+            "longer" => [.. intact, 0],
             "empty" => [],
             _ => new byte[2000],
         });
         var target = Path.Combine(_folder.Path, "new");
 
-        ShouldSay(await CliProcess.RunAsync("snapshot", "status", file), file);
-        ShouldSay(
+        ShouldReportDamage(await CliProcess.RunAsync("snapshot", "status", file), file);
+        ShouldReportDamage(
             await CliProcess.RunAsync("snapshot", "restore", file, "-c", _folder.Write("n1.conf", Config), "--data-dir", target),
             file);
         Directory.Exists(target).ShouldBeFalse();
@@ -57,23 +57,23 @@ public sealed partial class BadSnapshotTests : IDisposable
         var file = Path.Combine(_folder.Path, "newer.snap");
         await File.WriteAllBytesAsync(file, bytes);
 
-        var shown = await CliProcess.RunAsync("snapshot", "status", file);
-        shown.ExitCode.ShouldBe(1, shown.ToString());
-        shown.Errors.ShouldContain($"{file} at offset 8 was written by a newer version of ActorQuorum");
+        var result = await CliProcess.RunAsync("snapshot", "status", file);
+        result.ExitCode.ShouldBe(1, result.ToString());
+        result.Errors.ShouldContain($"{file} at offset 8 was written by a newer version of ActorQuorum");
     }
 
     /// <summary>The same check runs in <c>snapshot status</c>, and in <c>snapshot save</c> before the file gets its final name.</summary>
     [Fact]
     public void Every_truncation_and_every_flipped_bit_is_detected()
     {
-        var whole = Write("whole.snap");
-        SnapshotContent.Of(Path.Combine(_folder.Path, "whole.snap")).Keys.ShouldBe(7);
+        var intact = Write("whole.snap");
+        SnapshotContent.ReadAndVerify(Path.Combine(_folder.Path, "whole.snap")).Keys.ShouldBe(7);
         var file = Path.Combine(_folder.Path, "bad.snap");
-        for (var at = 0; at < whole.Length; at++)
+        for (var at = 0; at < intact.Length; at++)
         {
-            File.WriteAllBytes(file, whole[..at]);
+            File.WriteAllBytes(file, intact[..at]);
             ShouldBeRefused(file, $"truncated to {at} bytes");
-            byte[] flipped = [.. whole];
+            byte[] flipped = [.. intact];
             flipped[at] ^= (byte)(1 << (at % 8));
             File.WriteAllBytes(file, flipped);
             ShouldBeRefused(file, $"a flipped bit in byte {at}");
@@ -98,17 +98,17 @@ public sealed partial class BadSnapshotTests : IDisposable
         bytes[bytes.Length / 2] ^= 16;
         await File.WriteAllBytesAsync(newest, bytes);
 
-        var started = await CliProcess.RunAsync("run", "-c", node.ConfigFile);
-        started.ExitCode.ShouldBe(1, started.ToString());
-        started.Errors.ShouldContain($"{newest} at offset ");
-        started.Errors.ShouldContain("the checksum of");
-        started.Errors.ShouldContain("no valid snapshot contains the earlier ones");
+        var result = await CliProcess.RunAsync("run", "-c", node.ConfigFile);
+        result.ExitCode.ShouldBe(1, result.ToString());
+        result.Errors.ShouldContain($"{newest} at offset ");
+        result.Errors.ShouldContain("the checksum of");
+        result.Errors.ShouldContain("no valid snapshot contains the earlier ones");
         (await File.ReadAllBytesAsync(newest)).ShouldBe(bytes);
     }
 
     private static string[] Snapshots(RealNode node) => Directory.GetFiles(Path.Combine(node.DataDirectory, "snapshots"), "*.snap");
 
-    private static void ShouldSay(CliProcess run, string file)
+    private static void ShouldReportDamage(CliProcess run, string file)
     {
         run.ExitCode.ShouldBe(1, run.ToString());
         run.Errors.ShouldContain(file);
@@ -117,7 +117,7 @@ public sealed partial class BadSnapshotTests : IDisposable
     }
 
     private static void ShouldBeRefused(string file, string what) =>
-        Should.Throw<SnapshotDamagedException>(() => SnapshotContent.Of(file), what).Message.ShouldContain($"{file} is damaged at offset ");
+        Should.Throw<SnapshotDamagedException>(() => SnapshotContent.ReadAndVerify(file), what).Message.ShouldContain($"{file} is damaged at offset ");
 
     private byte[] Write(string name)
     {
@@ -132,11 +132,11 @@ public sealed partial class BadSnapshotTests : IDisposable
             }));
         }
 
-        var head = new SnapshotHead(0xC1, 0, new SnapshotMetadata(7, 3, Core.Raft.Members.Membership.Empty, []), DateTimeOffset.UnixEpoch);
+        var head = new SnapshotHeader(0xC1, 0, new SnapshotMetadata(7, 3, Core.Raft.Members.Membership.Empty, []), DateTimeOffset.UnixEpoch);
         using (var writer = new SnapshotWriter(new LocalFileSystem().Open(path, create: true), head, blockBytes: 200))
         using (var capture = store.Capture())
         {
-            while (capture.WriteSome(writer, 300))
+            while (capture.WriteNext(writer, 300))
             {
             }
 

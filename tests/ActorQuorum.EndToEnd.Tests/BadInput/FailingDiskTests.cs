@@ -45,7 +45,7 @@ public sealed class FailingDiskTests
             for (var i = 0; i < 2; i++) await node.PutAsync($"large-{i}", new string('x', 100_000));
         });
 
-        (await node.Process!.ExitAsync()).ShouldBe(1, node.Process.ToString());
+        (await node.Process!.WaitForExitAsync()).ShouldBe(1, node.Process.ToString());
         node.Process.Errors.ShouldStartWith("aq: the node stopped itself: ");
         node.Process.Errors.ShouldContain(log);
         node.Process.Errors.ShouldNotContain("\n");
@@ -58,7 +58,7 @@ public sealed class FailingDiskTests
     {
         var node = cluster.Nodes[0];
         node.Process!.Type("q");
-        (await node.Process.ExitAsync()).ShouldBe(0);
+        (await node.Process.WaitForExitAsync()).ShouldBe(0);
         await File.AppendAllTextAsync(Path.Combine(cluster.Folder, "cluster.conf"), setting + "\n");
         await cluster.StartAsync();
     }

@@ -32,7 +32,7 @@ public sealed class GarbageTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task Invalid_data_on_a_port_does_not_affect_the_node(string what, bool isClientPort)
     {
         foreach (var node in _cluster.Nodes)
-            await ThrowAtAsync(isClientPort ? node.ClientAddress : node.PeerAddress, Garbage(what));
+            await SendGarbageAsync(isClientPort ? node.ClientAddress : node.PeerAddress, Garbage(what));
 
         foreach (var node in _cluster.Nodes)
         {
@@ -65,7 +65,7 @@ public sealed class GarbageTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         }
     }
 
-    private static async Task ThrowAtAsync(string address, byte[] garbage)
+    private static async Task SendGarbageAsync(string address, byte[] garbage)
     {
         using var deadline = new CancellationTokenSource(AnswerTimeout);
         using var client = new TcpClient();

@@ -27,8 +27,8 @@ public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         BinaryPrimitives.WriteUInt32LittleEndian(prefix, lengthBytes);
         await socket.SendAsync(prefix, deadline.Token);
 
-        await IsCutOffAsync(socket, deadline.Token);
-        await AllServeAsync($"peer/{lengthBytes}");
+        await WaitForCloseAsync(socket, deadline.Token);
+        await AssertAllNodesServeAsync($"peer/{lengthBytes}");
     }
 
     [Theory]
@@ -57,10 +57,10 @@ public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         var outcome = answer.TrailingHeaders.Concat(answer.Headers).Where(pair => pair.Key == "grpc-status").SelectMany(pair => pair.Value);
         outcome.ShouldHaveSingleItem().ShouldNotBe("0");
-        await AllServeAsync($"client/{lengthBytes}");
+        await AssertAllNodesServeAsync($"client/{lengthBytes}");
     }
 
-    private async Task AllServeAsync(string key)
+    private async Task AssertAllNodesServeAsync(string key)
     {
         foreach (var node in _cluster.Nodes)
         {
@@ -82,7 +82,7 @@ public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         }
     }
 
-    private static async Task IsCutOffAsync(Socket socket, CancellationToken deadline)
+    private static async Task WaitForCloseAsync(Socket socket, CancellationToken deadline)
     {
         try
         {

@@ -17,7 +17,7 @@ public sealed class ManyConnectionsTests
         var node = cluster.Nodes[0];
         node.OpenFiles = OpenFiles;
         await cluster.StartAsync();
-        await node.Process!.PrintsAsync($"This process can open {OpenFiles} files");
+        await node.Process!.WaitForOutputAsync($"This process can open {OpenFiles} files");
 
         var idle = new List<Socket>();
         try
@@ -27,7 +27,7 @@ public sealed class ManyConnectionsTests
                 var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
                 idle.Add(socket);
                 await socket.ConnectAsync(IPEndPoint.Parse(node.ClientAddress));
-                await SpeakAsync(socket);
+                await SendPrefaceAsync(socket);
             }
 
             for (var i = 0; i < 20; i++) await node.PutAsync("large", new string('x', 100_000));
@@ -41,7 +41,7 @@ public sealed class ManyConnectionsTests
     }
 
     /// <summary>Sends the HTTP/2 preface, because the server evicts connections that have sent nothing.</summary>
-    private static async Task SpeakAsync(Socket socket)
+    private static async Task SendPrefaceAsync(Socket socket)
     {
         try
         {

@@ -25,7 +25,7 @@ public sealed class RefusedStartTests : IAsyncLifetime
         using var occupant = new TcpListener(address);
         occupant.Start();
 
-        await RefusedAsync($"{address.Port}");
+        await AssertStartFailsAsync($"{address.Port}");
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class RefusedStartTests : IAsyncLifetime
         await using var twin = new RealCluster(1);
         var config = Path.Combine(twin.Folder, "twin.conf");
         await File.WriteAllTextAsync(config, RealCluster.NodeConfig("n1", Node.DataDirectory));
-        await RefusedAsync("in use by another process", config);
+        await AssertStartFailsAsync("in use by another process", config);
 
         await Node.PutAsync("still", "here");
     }
@@ -50,7 +50,7 @@ public sealed class RefusedStartTests : IAsyncLifetime
         var config = Path.Combine(other.Folder, "foreign.conf");
         await File.WriteAllTextAsync(config, RealCluster.NodeConfig("n2", Node.DataDirectory));
 
-        await RefusedAsync("belongs to member n1", config);
+        await AssertStartFailsAsync("belongs to member n1", config);
 
         await Cluster.StartAsync();
         (await Node.GetAsync("kept")).ShouldBe("value");
@@ -61,17 +61,17 @@ public sealed class RefusedStartTests : IAsyncLifetime
     {
         await StartAndStopAsync();
         var segment = Directory.GetFiles(Path.Combine(Node.DataDirectory, "log")).Order(StringComparer.Ordinal).First();
-        var sound = await File.ReadAllBytesAsync(segment);
-        var at = sound.AsSpan().IndexOf("kept"u8);
+        var intact = await File.ReadAllBytesAsync(segment);
+        var at = intact.AsSpan().IndexOf("kept"u8);
         at.ShouldBePositive();
 
-        var damaged = sound.ToArray();
+        var damaged = intact.ToArray();
         damaged[at] ^= 1;
         await File.WriteAllBytesAsync(segment, damaged);
-        await RefusedAsync(segment);
+        await AssertStartFailsAsync(segment);
         (await File.ReadAllBytesAsync(segment)).ShouldBe(damaged, "nothing is changed");
 
-        await File.WriteAllBytesAsync(segment, sound);
+        await File.WriteAllBytesAsync(segment, intact);
         await Cluster.StartAsync();
         (await Node.GetAsync("kept")).ShouldBe("value");
     }
@@ -83,11 +83,11 @@ public sealed class RefusedStartTests : IAsyncLifetime
         var everywhere = Node.PeerAddress.Replace("127.0.0.1", "0.0.0.0", StringComparison.Ordinal);
         var text = RealCluster.NodeConfig("n1", Node.DataDirectory) + $"actorquorum.cluster.members.n1.peer = \"{everywhere}\"\n";
         await File.WriteAllTextAsync(config, text);
-        await RefusedAsync("peers.insecure = true", config);
+        await AssertStartFailsAsync("peers.insecure = true", config);
 
         await File.WriteAllTextAsync(config, text + "actorquorum.peers.insecure = true\n");
         await using var node = CliProcess.Start("run", "-c", config);
-        await node.PrintsAsync("serving clients at");
+        await node.WaitForOutputAsync("serving clients at");
         node.Output.ShouldContain("Peers do not use TLS");
     }
 
@@ -98,15 +98,15 @@ public sealed class RefusedStartTests : IAsyncLifetime
         if (!stop)
             return;
         Node.Process!.Type("q");
-        (await Node.Process.ExitAsync()).ShouldBe(0);
+        (await Node.Process.WaitForExitAsync()).ShouldBe(0);
     }
 
-    private async Task RefusedAsync(string because, string? config = null)
+    private async Task AssertStartFailsAsync(string expectedError, string? config = null)
     {
         var run = await CliProcess.RunAsync("run", "-c", config ?? Node.ConfigFile);
         run.ExitCode.ShouldBe(1, run.ToString());
         run.Errors.ShouldStartWith("aq: ");
-        run.Errors.ShouldContain(because);
+        run.Errors.ShouldContain(expectedError);
         run.Errors.ShouldNotContain("\n");
     }
 }

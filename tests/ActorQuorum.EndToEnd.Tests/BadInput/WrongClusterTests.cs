@@ -18,13 +18,13 @@ public sealed class WrongClusterTests
         var config = Path.Combine(other, "n3.conf");
         await File.WriteAllTextAsync(config, RealCluster.NodeConfig("n3", Path.Combine(other, "n3")));
 
-        await using var stranger = CliProcess.Start("run", "-c", config);
+        await using var foreignNode = CliProcess.Start("run", "-c", config);
 
-        await stranger.PrintsAsync("belongs to cluster");
-        await cluster.Nodes[0].Process!.PrintsAsync("belongs to cluster");
+        await foreignNode.WaitForOutputAsync("belongs to cluster");
+        await cluster.Nodes[0].Process!.WaitForOutputAsync("belongs to cluster");
         await cluster.Nodes[0].PutAsync("undisturbed", "1");
         (await cluster.Nodes[1].GetAsync("undisturbed")).ShouldBe("1");
-        stranger.Output.ShouldNotContain("follows");
-        stranger.Output.ShouldNotContain("→ Leader");
+        foreignNode.Output.ShouldNotContain("follows");
+        foreignNode.Output.ShouldNotContain("→ Leader");
     }
 }

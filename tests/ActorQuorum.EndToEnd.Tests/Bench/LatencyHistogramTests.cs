@@ -14,19 +14,19 @@ public sealed class LatencyHistogramTests
     public void A_percentile_is_at_most_two_percent_off() => Check.QuickThrowOnFailure(Prop.ForAll(
         Latencies.ToArbitrary(), Gen.Elements(0.5, 0.9, 0.99, 1.0).ToArbitrary(), (latencies, share) =>
         {
-            var histogram = Of(latencies);
-            var truth = latencies.Order().ElementAt(Math.Max(1, (int)Math.Ceiling(share * latencies.Length)) - 1);
-            var found = histogram.Percentile(share);
-            return found >= truth && found <= truth + (truth / 50);
+            var histogram = CreateHistogram(latencies);
+            var expected = latencies.Order().ElementAt(Math.Max(1, (int)Math.Ceiling(share * latencies.Length)) - 1);
+            var actual = histogram.Percentile(share);
+            return actual >= expected && actual <= expected + (expected / 50);
         }));
 
     [Fact]
     public void Two_histograms_can_be_added() => Check.QuickThrowOnFailure(Prop.ForAll(
         Latencies.Two().ToArbitrary(), both =>
         {
-            var sum = Of(both.Item1);
-            sum.Add(Of(both.Item2));
-            var whole = Of([.. both.Item1, .. both.Item2]);
+            var sum = CreateHistogram(both.Item1);
+            sum.Add(CreateHistogram(both.Item2));
+            var whole = CreateHistogram([.. both.Item1, .. both.Item2]);
             return sum.Count == whole.Count && sum.MaxMicroseconds == whole.MaxMicroseconds && sum.Percentile(0.9) == whole.Percentile(0.9);
         }));
 
@@ -43,7 +43,7 @@ public sealed class LatencyHistogramTests
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBe(0);
     }
 
-    private static LatencyHistogram Of(long[] latencies)
+    private static LatencyHistogram CreateHistogram(long[] latencies)
     {
         var histogram = new LatencyHistogram();
         foreach (var latency in latencies) histogram.Record(latency);

@@ -10,10 +10,10 @@ public sealed class LoadProgressTests
         using var terminal = new StringWriter();
         var progress = new LoadProgress(terminal, isShown: true);
         var counts = new LoadCounts();
-        for (var i = 0; i < 1000; i++) counts.Of(LoadKind.Put).Record(2_047);
+        for (var i = 0; i < 1000; i++) counts.GetLatencies(LoadKind.Put).Record(2_047);
         progress.Show(TimeSpan.FromSeconds(1), counts, openConnections: 4);
-        for (var i = 0; i < 200; i++) counts.Of(LoadKind.Get).Record(30_000);
-        counts.Failed("n1: no leader", 3);
+        for (var i = 0; i < 200; i++) counts.GetLatencies(LoadKind.Get).Record(30_000);
+        counts.RecordFailure("n1: no leader", 3);
         progress.Show(TimeSpan.FromSeconds(1.5), counts, openConnections: 3);
         progress.End();
 
@@ -29,7 +29,7 @@ public sealed class LoadProgressTests
     {
         using var file = new StringWriter();
         var progress = new LoadProgress(file, isShown: false);
-        progress.Say("warming up");
+        progress.ShowMessage("warming up");
         progress.Show(TimeSpan.FromSeconds(1), new LoadCounts(), 1);
         progress.End();
 

@@ -21,7 +21,7 @@ public sealed class RequestTemplateTests
         template.CopyTo(message, 0, key);
 
         var request = PutRequest.Parser.ParseFrom(message, 5, message.Length - 5);
-        request.Key.ShouldBe(Keys.Stored(digits));
+        request.Key.ShouldBe(Keys.ToStoredKey(digits));
         request.Value.Length.ShouldBe(valueBytes);
     }
 
@@ -55,6 +55,6 @@ public sealed class RequestTemplateTests
         template.CopyTo(message, 0, 5);
 
         RangeRequest.Parser.ParseFrom(message, 5, message.Length - 5)
-            .ShouldBe(new RangeRequest { Key = Keys.Stored("00000005"), Serializable = true });
+            .ShouldBe(new RangeRequest { Key = Keys.ToStoredKey("00000005"), Serializable = true });
     }
 }

@@ -20,32 +20,32 @@ public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair
     [InlineData("members")]
     [InlineData("users")]
     [InlineData("watches")]
-    public Task Etcdctl_prints_the_same_for_both_servers(string script) => SameAsync("etcdctl", "bash", $"{script}.sh");
+    public Task Etcdctl_prints_the_same_for_both_servers(string script) => AssertSameOutputAsync("etcdctl", "bash", $"{script}.sh");
 
     [SkippableFact]
     public async Task Python_etcd3_prints_the_same_for_both_servers()
     {
         Skip.IfNot(Directory.Exists("/usr/lib/python3/dist-packages/etcd3"), "python3-etcd3 (Debian's package) is not installed.");
-        await SameAsync("etcdctl", "/usr/bin/python3", "python3-etcd3.py");
+        await AssertSameOutputAsync("etcdctl", "/usr/bin/python3", "python3-etcd3.py");
     }
 
-    private async Task SameAsync(string client, string interpreter, string script)
+    private async Task AssertSameOutputAsync(string client, string interpreter, string script)
     {
         Skip.If(CliProcess.Find(client) is null, $"{client} is not installed.");
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         var file = Path.Combine(AppContext.BaseDirectory, "Clients", script);
         var outputs = await Task.WhenAll(RunAsync(servers.Addresses.Etcd), RunAsync(servers.Addresses.Ours));
         var (theirs, ours) = (outputs[0].Output.Split('\n'), outputs[1].Output.Split('\n'));
-        var same = theirs.Zip(ours).TakeWhile(pair => pair.First == pair.Second).Count();
-        if (same < Math.Max(theirs.Length, ours.Length))
+        var matchingLines = theirs.Zip(ours).TakeWhile(pair => pair.First == pair.Second).Count();
+        if (matchingLines < Math.Max(theirs.Length, ours.Length))
             Assert.Fail(
-                $"{script}: from line {same + 1} on, etcd's output is\n{Rest(theirs, same)}\n"
-                + $"and ours is\n{Rest(ours, same)}\n\nFull output: {outputs[1]}");
+                $"{script}: from line {matchingLines + 1} on, etcd's output is\n{Rest(theirs, matchingLines)}\n"
+                + $"and ours is\n{Rest(ours, matchingLines)}\n\nFull output: {outputs[1]}");
 
         async Task<CliProcess> RunAsync(string endpoint)
         {
             await using var process = CliProcess.StartProgram("env", $"ENDPOINT={endpoint}", interpreter, file);
-            await process.ExitAsync(Timeout);
+            await process.WaitForExitAsync(Timeout);
             return process;
         }
     }

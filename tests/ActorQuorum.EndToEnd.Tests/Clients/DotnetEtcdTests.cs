@@ -75,13 +75,13 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
         var lease = await GrantAsync(Seconds);
         await _client.PutAsync(new PutRequest { Key = Bytes("net/alive"), Lease = lease });
         using var stop = new CancellationTokenSource();
-        var keeping = _client.LeaseKeepAlive(lease, stop.Token);
+        var keepAlive = _client.LeaseKeepAlive(lease, stop.Token);
         var later = await GrantAsync(Seconds);
         await Eventually.HoldsAsync("a lease without keep-alives has expired", async () => await TimeToLiveAsync(later) < 0);
         (await TimeToLiveAsync(lease)).ShouldBeGreaterThan(0);
 
         await stop.CancelAsync();
-        await Should.ThrowAsync<Exception>(keeping);
+        await Should.ThrowAsync<Exception>(keepAlive);
 
         await Eventually.HoldsAsync("the key is deleted", async () => (await _client.GetAsync("net/alive")).Count == 0);
     }
@@ -90,13 +90,13 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
     public async Task A_lock_waits_for_its_holder()
     {
         var (first, second) = (await GrantAsync(60), await GrantAsync(60));
-        var held = await _client.LockAsync("net/lock", first);
-        held.Key.ToStringUtf8().ShouldBe($"net/lock/{first:x}");
+        var firstLock = await _client.LockAsync("net/lock", first);
+        firstLock.Key.ToStringUtf8().ShouldBe($"net/lock/{first:x}");
         var waiting = _client.LockAsync("net/lock", second);
         await Eventually.HoldsAsync("the second client is waiting", async () => (await _client.GetRangeAsync("net/lock/")).Count == 2);
         waiting.IsCompleted.ShouldBeFalse();
 
-        await _client.UnlockAsync(new UnlockRequest { Key = held.Key });
+        await _client.UnlockAsync(new UnlockRequest { Key = firstLock.Key });
 
         (await waiting.WaitAsync(Timeout)).Key.ToStringUtf8().ShouldBe($"net/lock/{second:x}");
         await _client.LeaseRevokeAsync(new() { ID = second });
@@ -106,13 +106,13 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
     public async Task An_election_has_one_leader_at_a_time()
     {
         var (first, second) = (await GrantAsync(60), await GrantAsync(60));
-        var won = await _client.CampaignAsync("net/election", first, "one");
+        var firstCampaign = await _client.CampaignAsync("net/election", first, "one");
         var waiting = _client.CampaignAsync("net/election", second, "two");
         (await _client.LeaderAsync("net/election")).Kv.Value.ToStringUtf8().ShouldBe("one");
 
-        await _client.ProclaimAsync(new ProclaimRequest { Leader = won.Leader, Value = Bytes("still one") });
+        await _client.ProclaimAsync(new ProclaimRequest { Leader = firstCampaign.Leader, Value = Bytes("still one") });
         (await _client.LeaderAsync("net/election")).Kv.Value.ToStringUtf8().ShouldBe("still one");
-        await _client.ResignAsync(new ResignRequest { Leader = won.Leader });
+        await _client.ResignAsync(new ResignRequest { Leader = firstCampaign.Leader });
 
         (await waiting.WaitAsync(Timeout)).Leader.Lease.ShouldBe(second);
         (await _client.LeaderAsync("net/election")).Kv.Value.ToStringUtf8().ShouldBe("two");

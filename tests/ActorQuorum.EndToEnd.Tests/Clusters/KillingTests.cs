@@ -27,17 +27,17 @@ public sealed class KillingTests
 
         for (var round = 0; round < Kills; round++)
         {
-            await ProgressAsync(writers, cluster);
+            await WaitForProgressAsync(writers, cluster);
             var leader = await cluster.LeaderAsync();
             await leader.KillAsync();
-            await ProgressAsync(writers, cluster);
+            await WaitForProgressAsync(writers, cluster);
             leader.Start();
         }
 
-        await ProgressAsync(writers, cluster);
+        await WaitForProgressAsync(writers, cluster);
         await stop.CancelAsync();
         await writing;
-        await AllHoldWhatWasAcknowledgedAsync(cluster, writers);
+        await AssertNoWriteLostAsync(cluster, writers);
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed class KillingTests
         var writers = new Writers(cluster);
         using var stop = new CancellationTokenSource();
         var writing = writers.RunAsync(WriterCount, stop.Token);
-        await ProgressAsync(writers, cluster);
+        await WaitForProgressAsync(writers, cluster);
 
         foreach (var node in cluster.Nodes)
             node.Process!.Kill();
@@ -58,15 +58,15 @@ public sealed class KillingTests
             await node.KillAsync();
 
         await cluster.StartAsync();
-        await AllHoldWhatWasAcknowledgedAsync(cluster, writers);
+        await AssertNoWriteLostAsync(cluster, writers);
     }
 
-    private static async Task<bool> HoldsAsync(RealNode node, IReadOnlyDictionary<string, string> truth)
+    private static async Task<bool> HasKeysAsync(RealNode node, IReadOnlyDictionary<string, string> expected)
     {
         try
         {
-            var own = await node.GetAllAsync("w/", serializable: true);
-            return own.Count == truth.Count && truth.All(pair => own.GetValueOrDefault(pair.Key) == pair.Value);
+            var actual = await node.GetAllAsync("w/", serializable: true);
+            return actual.Count == expected.Count && expected.All(pair => actual.GetValueOrDefault(pair.Key) == pair.Value);
         }
         catch (CallFailedException)
         {
@@ -74,25 +74,25 @@ public sealed class KillingTests
         }
     }
 
-    private static Task ProgressAsync(Writers writers, RealCluster cluster)
+    private static Task WaitForProgressAsync(Writers writers, RealCluster cluster)
     {
         var before = writers.Acknowledged.Count;
         return Eventually.HoldsAsync(
             "writes continue", () => writers.Acknowledged.Count >= before + WritesBetweenKills, () => $"{writers}\n{cluster.Describe()}");
     }
 
-    private static async Task AllHoldWhatWasAcknowledgedAsync(RealCluster cluster, Writers writers)
+    private static async Task AssertNoWriteLostAsync(RealCluster cluster, Writers writers)
     {
         // A linearizable read from the leader includes all acknowledged writes. The followers only need to catch up with it.
-        var truth = await (await cluster.LeaderAsync()).GetAllAsync("w/", serializable: false);
-        writers.Acknowledged.Where(write => truth.GetValueOrDefault(write.Key) != write.Value).ShouldBeEmpty($"lost; {writers}");
-        writers.Refused.Where(write => truth.ContainsKey(write.Key)).ShouldBeEmpty("a refused write took effect");
+        var expected = await (await cluster.LeaderAsync()).GetAllAsync("w/", serializable: false);
+        writers.Acknowledged.Where(write => expected.GetValueOrDefault(write.Key) != write.Value).ShouldBeEmpty($"lost; {writers}");
+        writers.Refused.Where(write => expected.ContainsKey(write.Key)).ShouldBeEmpty("a refused write took effect");
 
         foreach (var node in cluster.Nodes)
         {
             await Eventually.HoldsAsync(
                 $"{node.Name} catches up",
-                () => HoldsAsync(node, truth),
+                () => HasKeysAsync(node, expected),
                 cluster.Describe);
         }
     }

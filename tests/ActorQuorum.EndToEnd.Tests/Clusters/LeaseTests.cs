@@ -14,7 +14,7 @@ public sealed class LeaseTests
         var granted = await AqAsync(cluster, "lease", "grant", "10s");
         var id = granted.Split(' ')[1];
         await using var keeper = CliProcess.Start(["lease", "keep-alive", id, "--endpoints", cluster.Endpoints]);
-        await keeper.PrintsAsync(Renewed);
+        await keeper.WaitForOutputAsync(Renewed);
         (await AqAsync(cluster, "put", "held", "yes", "--lease", id)).Trim().ShouldBe("OK");
         (await AqAsync(cluster, "lease", "show", id, "--keys")).ShouldContain("attached keys([held])");
 

@@ -70,10 +70,10 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
         (await KeepAliveAsync(_alice)).ShouldBe(60);
 
         await keys.PutAsync(new() { Key = Key("b"), Lease = lease }, _root);
-        await DeniedAsync(() => KeepAliveAsync(_alice));
-        await DeniedAsync(async () => await keys.PutAsync(new() { Key = Key("a"), Lease = lease }, _alice));
-        await DeniedAsync(async () => await leases.LeaseTimeToLiveAsync(new() { ID = lease, Keys = true }, _alice));
-        await DeniedAsync(async () => await leases.LeaseRevokeAsync(new() { ID = lease }, _alice));
+        await AssertDeniedAsync(() => KeepAliveAsync(_alice));
+        await AssertDeniedAsync(async () => await keys.PutAsync(new() { Key = Key("a"), Lease = lease }, _alice));
+        await AssertDeniedAsync(async () => await leases.LeaseTimeToLiveAsync(new() { ID = lease, Keys = true }, _alice));
+        await AssertDeniedAsync(async () => await leases.LeaseRevokeAsync(new() { ID = lease }, _alice));
         (await KeepAliveAsync(_root)).ShouldBe(60);
         await leases.LeaseRevokeAsync(new() { ID = lease }, _root);
 
@@ -98,7 +98,7 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
 
     private static ByteString Key(string key) => ByteString.CopyFromUtf8(key);
 
-    private static async Task DeniedAsync(Func<Task> call) =>
+    private static async Task AssertDeniedAsync(Func<Task> call) =>
         (await Should.ThrowAsync<RpcException>(call)).Status.Detail.ShouldBe("etcdserver: permission denied");
 
     /// <summary>Returns why a new watch was cancelled, or an empty string.</summary>

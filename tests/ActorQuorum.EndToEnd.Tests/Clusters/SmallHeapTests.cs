@@ -42,17 +42,17 @@ public sealed class SmallHeapTests
     }
 
     /// <summary>Puts keys until the store is full. Returns the number of keys.</summary>
-    private static async Task<int> WriteAsync(RealNode node, ByteString value, int keysPerTxn, int most, Func<int, int> keyOf)
+    private static async Task<int> WriteAsync(RealNode node, ByteString value, int keysPerTxn, int maxTransactions, Func<int, int> getKey)
     {
         var (next, written) = (0, 0);
         async Task PutUntilFullAsync()
         {
-            while (Interlocked.Increment(ref next) is var number && number <= most)
+            while (Interlocked.Increment(ref next) is var number && number <= maxTransactions)
             {
                 var txn = new TxnRequest();
                 for (var i = 0; i < keysPerTxn; i++)
                 {
-                    var key = ByteString.CopyFromUtf8($"{keyOf(number):0000000}/{i:00}");
+                    var key = ByteString.CopyFromUtf8($"{getKey(number):0000000}/{i:00}");
                     txn.Success.Add(new RequestOp { RequestPut = new() { Key = key, Value = value } });
                 }
 

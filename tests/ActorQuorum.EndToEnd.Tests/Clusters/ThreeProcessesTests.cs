@@ -17,7 +17,7 @@ public sealed class ThreeProcessesTests(ThreeNodes three) : IClassFixture<ThreeN
             var views = await Task.WhenAll(_cluster.Nodes.Select(node => node.StatusAsync()));
             return views.All(view => view is not null) && views.Select(view => (view!.Leader, view.RaftTerm)).Distinct().Count() == 1;
         });
-        await leader.Process!.PrintsAsync("→ Leader");
+        await leader.Process!.WaitForOutputAsync("→ Leader");
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class ThreeProcessesTests(ThreeNodes three) : IClassFixture<ThreeN
     {
         var leader = await _cluster.LeaderAsync();
 
-        await leader.Process!.PrintsAsync($" >>> {leader.Name} Candidate → Leader term ");
+        await leader.Process!.WaitForOutputAsync($" >>> {leader.Name} Candidate → Leader term ");
         leader.Process.Output.ShouldNotContain($"{leader.Name} {leader.Name}");
     }
 }

@@ -28,7 +28,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         // Start only one of three nodes. It responds, but has no leader and would hold a request past the client's timeout.
         await using var alone = new RealCluster(3, "actorquorum.limits.request-timeout = 1m");
         alone.Nodes[0].Start();
-        await Eventually.GivesAsync("the only running member answers", alone.Nodes[0].StatusAsync, alone.Describe);
+        await Eventually.GetAsync("the only running member answers", alone.Nodes[0].StatusAsync, alone.Describe);
         var endpoints = $"{alone.Nodes[0].ClientAddress},{_cluster.Endpoints}";
 
         (await CliAsync(endpoints, "put", "leaderless", "1", "--timeout", "20s")).ShouldBe((0, "OK", ""));
@@ -115,20 +115,20 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         var words = command.Split(" -- ");
         var clock = Stopwatch.StartNew();
 
-        var ended = await CliProcess.RunAsync(
+        var result = await CliProcess.RunAsync(
         [
             .. words[0].Split(' '), "--endpoints", $"{one.Address},{other.Address}", "--timeout", "500ms",
             .. words.Skip(1).SelectMany(word => (string[])["--", word]),
         ]);
 
-        ended.ExitCode.ShouldBe(3, ended.ToString());
-        ended.Errors.ShouldStartWith("aq: no quorum: ");
+        result.ExitCode.ShouldBe(3, result.ToString());
+        result.Errors.ShouldStartWith("aq: no quorum: ");
         clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(10), "--timeout must override the default of 10 s");
     }
 
     private static async Task<(int ExitCode, string Output, string Errors)> CliAsync(string endpoints, params string[] arguments)
     {
-        var ended = await CliProcess.RunAsync([.. arguments, "--endpoints", endpoints]);
-        return (ended.ExitCode, ended.Output, ended.Errors);
+        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", endpoints]);
+        return (result.ExitCode, result.Output, result.Errors);
     }
 }

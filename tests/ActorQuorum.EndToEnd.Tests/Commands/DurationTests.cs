@@ -31,7 +31,7 @@ public sealed class DurationTests
     public void The_default_applies_without_the_option()
     {
         var parsed = CommandLine.Build().Parse("simulate");
-        parsed.CommandResult.Command.Options.OfType<DurationOption>().Single().Of(parsed).ShouldBe(TimeSpan.FromSeconds(30));
+        parsed.CommandResult.Command.Options.OfType<DurationOption>().Single().GetValue(parsed).ShouldBe(TimeSpan.FromSeconds(30));
     }
 
     private static TimeSpan Read(string line)
@@ -40,6 +40,6 @@ public sealed class DurationTests
         parsed.Errors.ShouldBeEmpty();
         return parsed.CommandResult.Command.Options.OfType<DurationOption>()
             .Single(option => line.Contains(option.Name, StringComparison.Ordinal))
-            .Of(parsed);
+            .GetValue(parsed);
     }
 }

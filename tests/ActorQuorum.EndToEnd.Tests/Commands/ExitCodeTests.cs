@@ -51,8 +51,8 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             "env", $"{variable}={_cluster.Endpoints}", "dotnet", CliProcess.Library, "put", "from-variable", "1"));
         put.Output.ShouldBe("OK", put.ToString());
 
-        var wrong = await CliProcess.RunAsync(CliProcess.StartProgram("env", $"{variable}=here", "dotnet", CliProcess.Library, "get", "a"));
-        (wrong.ExitCode, wrong.Errors).ShouldBe((2, $"aq: {variable}: 'here' is not host:port, such as 127.0.0.1:2391."));
+        var result = await CliProcess.RunAsync(CliProcess.StartProgram("env", $"{variable}=here", "dotnet", CliProcess.Library, "get", "a"));
+        (result.ExitCode, result.Errors).ShouldBe((2, $"aq: {variable}: 'here' is not host:port, such as 127.0.0.1:2391."));
     }
 
     [Theory]
@@ -122,11 +122,11 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [InlineData("run", "-c", "no-such-file.conf")]
     public async Task An_invalid_command_line_exits_with_code_2_and_a_one_line_error(params string[] arguments)
     {
-        var wrong = await CliProcess.RunAsync(arguments);
+        var result = await CliProcess.RunAsync(arguments);
 
-        wrong.ExitCode.ShouldBe(2, wrong.ToString());
-        wrong.Errors.ShouldStartWith("aq: ");
-        wrong.Errors.ShouldNotContain("\n");
+        result.ExitCode.ShouldBe(2, result.ToString());
+        result.Errors.ShouldStartWith("aq: ");
+        result.Errors.ShouldNotContain("\n");
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class NoQuorumTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Cluster.StartAsync();
-        await Eventually.GivesAsync("k is written", async () => await Cluster.Nodes[0].PutAsync("k", "v"), Cluster.Describe);
+        await Eventually.GetAsync("k is written", async () => await Cluster.Nodes[0].PutAsync("k", "v"), Cluster.Describe);
         await Eventually.HoldsAsync(
             "n1 has applied k", async () => await Cluster.Nodes[0].GetAsync("k", serializable: true) == "v", Cluster.Describe);
         await Cluster.Nodes[1].KillAsync();
@@ -44,7 +44,7 @@ public sealed class NoQuorumTests : IAsyncLifetime
 
     private async Task<(int ExitCode, bool SaysNoQuorum)> CliAsync(params IEnumerable<string> arguments)
     {
-        var ended = await CliProcess.RunAsync([.. arguments, "--endpoints", Cluster.Endpoints, "--timeout", "20s"]);
-        return (ended.ExitCode, ended.Errors.StartsWith("aq: no quorum: ", StringComparison.Ordinal));
+        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", Cluster.Endpoints, "--timeout", "20s"]);
+        return (result.ExitCode, result.Errors.StartsWith("aq: no quorum: ", StringComparison.Ordinal));
     }
 }

@@ -14,7 +14,7 @@ public sealed class RuntimeTests
     {
         await using var cluster = new RealCluster(1, settings);
         await using var node = CliProcess.Start(["run", "-c", cluster.Nodes[0].ConfigFile, .. options]);
-        await node.PrintsAsync("Leader term");
+        await node.WaitForOutputAsync("Leader term");
         var threads = ThreadNames(node.Id);
         foreach (var actor in new[] { "node", "clock", "election", "storage" })
             threads.Contains($"actorquorum {actor}"[..15]).ShouldBe(hasThreads, string.Join(", ", threads));
@@ -32,9 +32,9 @@ public sealed class RuntimeTests
     }
 
     /// <summary>The names of all threads. Linux truncates them to 15 characters.</summary>
-    private static string[] ThreadNames(int process) => [.. Directory.GetDirectories($"/proc/{process}/task").Select(NameOf)];
+    private static string[] ThreadNames(int process) => [.. Directory.GetDirectories($"/proc/{process}/task").Select(ReadThreadName)];
 
-    private static string NameOf(string task)
+    private static string ReadThreadName(string task)
     {
         try
         {

@@ -9,7 +9,7 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 /// <summary>Sends the same JSON requests about users and roles to a real etcd and to a node. Status and body must be equal.</summary>
 public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
 {
-    private const string Nobody = "";
+    private const string Anonymous = "";
 
     // In base64, YQ== is a, Yg== is b, Yw== is c and eA== is x. The user alice may read and write [a, b), and read c.
     private static readonly (string Path, string Body)[] s_requests =
@@ -52,7 +52,7 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
     private readonly RealCluster _ours = new(1);
     private readonly Dictionary<string, (string Etcd, string Ours)> _tokens = new()
     {
-        [Nobody] = ("", ""), ["stranger"] = ("abc.12", "abc.12"),
+        [Anonymous] = ("", ""), ["stranger"] = ("abc.12", "abc.12"),
     };
 
     public async Task InitializeAsync()
@@ -71,75 +71,75 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
     [SkippableFact]
     public async Task Users_have_the_same_rights_as_with_etcd()
     {
-        await SameAsync("auth/enable", "{}");
-        await SameAsync("auth/user/add", """{"name":"root","password":"r"}""");
-        await SameAsync("auth/enable", "{}");
-        await SameAsync("auth/user/grant", """{"user":"root","role":"root"}""");
-        await SameAsync("auth/role/add", """{"name":"shop"}""");
-        await SameAsync("auth/role/add", """{"name":"other"}""");
-        await SameAsync("auth/role/grant", """{"name":"shop","perm":{"permType":"READWRITE","key":"YQ==","range_end":"Yg=="}}""");
-        await SameAsync("auth/role/grant", """{"name":"shop","perm":{"key":"Yw=="}}""");
-        await SameAsync("auth/role/get", """{"role":"shop"}""");
-        await SameAsync("auth/user/add", """{"name":"alice","password":"a"}""");
-        await SameAsync("auth/user/grant", """{"user":"alice","role":"shop"}""");
-        await SameAsync("auth/user/list", "{}");
-        await SameAsync("auth/authenticate", """{"name":"alice","password":"a"}""");
-        await SameAsync("auth/enable", "{}");
+        await CompareAsync("auth/enable", "{}");
+        await CompareAsync("auth/user/add", """{"name":"root","password":"r"}""");
+        await CompareAsync("auth/enable", "{}");
+        await CompareAsync("auth/user/grant", """{"user":"root","role":"root"}""");
+        await CompareAsync("auth/role/add", """{"name":"shop"}""");
+        await CompareAsync("auth/role/add", """{"name":"other"}""");
+        await CompareAsync("auth/role/grant", """{"name":"shop","perm":{"permType":"READWRITE","key":"YQ==","range_end":"Yg=="}}""");
+        await CompareAsync("auth/role/grant", """{"name":"shop","perm":{"key":"Yw=="}}""");
+        await CompareAsync("auth/role/get", """{"role":"shop"}""");
+        await CompareAsync("auth/user/add", """{"name":"alice","password":"a"}""");
+        await CompareAsync("auth/user/grant", """{"user":"alice","role":"shop"}""");
+        await CompareAsync("auth/user/list", "{}");
+        await CompareAsync("auth/authenticate", """{"name":"alice","password":"a"}""");
+        await CompareAsync("auth/enable", "{}");
 
-        await SameAsync("auth/authenticate", """{"name":"alice","password":"b"}""");
-        await SameAsync("auth/authenticate", """{"name":"nobody","password":"b"}""");
-        await SameAsync("auth/authenticate", "{}");
+        await CompareAsync("auth/authenticate", """{"name":"alice","password":"b"}""");
+        await CompareAsync("auth/authenticate", """{"name":"nobody","password":"b"}""");
+        await CompareAsync("auth/authenticate", "{}");
         await LogInAsync("alice", "a");
         await LogInAsync("root", "r");
-        foreach (var user in new[] { Nobody, "alice", "root", "stranger" })
+        foreach (var user in new[] { Anonymous, "alice", "root", "stranger" })
             foreach (var (path, body) in s_requests)
-                await SameAsync(path, body, user);
+                await CompareAsync(path, body, user);
 
         // Changing the password invalidates the token.
-        await SameAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "alice");
-        await SameAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "root");
-        await SameAsync("kv/range", """{"key":"YQ=="}""", "alice");
+        await CompareAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "alice");
+        await CompareAsync("auth/user/changepw", """{"name":"alice","password":"new"}""", "root");
+        await CompareAsync("kv/range", """{"key":"YQ=="}""", "alice");
         await LogInAsync("alice", "new");
-        await SameAsync("kv/range", """{"key":"YQ=="}""", "alice");
-        await SameAsync("auth/role/revoke", """{"role":"shop","key":"YQ==","range_end":"Yg=="}""", "root");
-        await SameAsync("kv/range", """{"key":"YQ=="}""", "alice");
-        await SameAsync("auth/role/delete", """{"role":"shop"}""", "root");
-        await SameAsync("auth/user/get", """{"name":"alice"}""", "alice");
-        await SameAsync("auth/user/delete", """{"name":"alice"}""", "root");
-        await SameAsync("kv/range", """{"key":"YQ=="}""", "alice");
-        await SameAsync("auth/disable", "{}", "root");
-        await SameAsync("kv/range", """{"key":"YQ=="}""");
+        await CompareAsync("kv/range", """{"key":"YQ=="}""", "alice");
+        await CompareAsync("auth/role/revoke", """{"role":"shop","key":"YQ==","range_end":"Yg=="}""", "root");
+        await CompareAsync("kv/range", """{"key":"YQ=="}""", "alice");
+        await CompareAsync("auth/role/delete", """{"role":"shop"}""", "root");
+        await CompareAsync("auth/user/get", """{"name":"alice"}""", "alice");
+        await CompareAsync("auth/user/delete", """{"name":"alice"}""", "root");
+        await CompareAsync("kv/range", """{"key":"YQ=="}""", "alice");
+        await CompareAsync("auth/disable", "{}", "root");
+        await CompareAsync("kv/range", """{"key":"YQ=="}""");
     }
 
     [GeneratedRegex("\"(cluster_id|member_id|raft_term|ID|name)\":\"[^\"]*\"|http://[^\"]*")]
-    private static partial Regex OwnNumbers();
+    private static partial Regex ServerSpecificValues();
 
     private async Task LogInAsync(string user, string password)
     {
         var body = JsonSerializer.Serialize(new { name = user, password });
-        var etcd = await AskAsync(_etcd.ClientAddress, "auth/authenticate", body, "");
-        var ours = await AskAsync(Ours, "auth/authenticate", body, "");
+        var etcd = await SendAsync(_etcd.ClientAddress, "auth/authenticate", body, "");
+        var ours = await SendAsync(OurAddress, "auth/authenticate", body, "");
         (etcd.Status, ours.Status).ShouldBe((HttpStatusCode.OK, HttpStatusCode.OK), ours.Body);
-        _tokens[user] = (TokenOf(etcd.Body), TokenOf(ours.Body));
+        _tokens[user] = (ParseToken(etcd.Body), ParseToken(ours.Body));
     }
 
-    private string Ours => _ours.Nodes[0].ClientAddress;
+    private string OurAddress => _ours.Nodes[0].ClientAddress;
 
-    private static string TokenOf(string body) => JsonDocument.Parse(body).RootElement.GetProperty("token").GetString()!;
+    private static string ParseToken(string body) => JsonDocument.Parse(body).RootElement.GetProperty("token").GetString()!;
 
-    private async Task SameAsync(string path, string body, string user = Nobody)
+    private async Task CompareAsync(string path, string body, string user = Anonymous)
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
-        var etcd = await AskAsync(_etcd.ClientAddress, path, body, _tokens[user].Etcd);
-        var ours = await AskAsync(Ours, path, body, _tokens[user].Ours);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        var etcd = await SendAsync(_etcd.ClientAddress, path, body, _tokens[user].Etcd);
+        var ours = await SendAsync(OurAddress, path, body, _tokens[user].Ours);
 
         // Debian's etcd 3.4 answers 412 to a failed precondition, and etcd 3.5 answers 400.
         if (etcd.Status == HttpStatusCode.PreconditionFailed) etcd.Status = HttpStatusCode.BadRequest;
-        (ours.Status, OwnNumbers().Replace(ours.Body, "own"))
-            .ShouldBe((etcd.Status, OwnNumbers().Replace(etcd.Body, "own")), $"{path} {body} as '{user}'");
+        (ours.Status, ServerSpecificValues().Replace(ours.Body, "own"))
+            .ShouldBe((etcd.Status, ServerSpecificValues().Replace(etcd.Body, "own")), $"{path} {body} as '{user}'");
     }
 
-    private static async Task<(HttpStatusCode Status, string Body)> AskAsync(string address, string path, string body, string token)
+    private static async Task<(HttpStatusCode Status, string Body)> SendAsync(string address, string path, string body, string token)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{address}/v3/{path}") { Content = new StringContent(body) };
         if (token.Length > 0) request.Headers.TryAddWithoutValidation("Authorization", token);

@@ -33,7 +33,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         }
 
         await RefusedAsync(3, NoKey, new TxnRequest { Compare = { new Compare() } });
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -54,7 +54,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await AcceptedAsync(Do(new PutRequest { Key = Bytes("keep/yes"), IgnoreValue = true, IgnoreLease = true }, Get("keep/yes")));
         var found = (RangeResponse)await AcceptedAsync(Get("keep/yes"));
         (found.Kvs[0].Value, found.Kvs[0].Version).ShouldBe((Bytes("new"), 4));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -68,10 +68,10 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await RefusedAsync(3, TooLarge, new PutRequest(leased) { Value = ByteString.CopyFrom(new byte[1_600_000]) });
 
         // A single put checks the lease first, and a put in a transaction checks the key first.
-        var keeping = new PutRequest { Key = Bytes("lease/no"), IgnoreValue = true, Lease = 5 };
-        await RefusedAsync(5, NoLease, keeping);
-        await RefusedAsync(3, NotFound, Do(keeping));
-        await UnharmedAsync();
+        var ignoreValuePut = new PutRequest { Key = Bytes("lease/no"), IgnoreValue = true, Lease = 5 };
+        await RefusedAsync(5, NoLease, ignoreValuePut);
+        await RefusedAsync(3, NotFound, Do(ignoreValuePut));
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -86,7 +86,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         // A nested transaction shares the limit of the outer one.
         await AcceptedAsync(Do([Do([.. Enumerable.Range(0, 127).Select(_ => Get("a"))])]));
         await RefusedAsync(3, TooMany, Do([Do([.. Enumerable.Range(0, 128).Select(_ => Get("a"))])]));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -121,7 +121,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         foreach (var txn in accepted)
             await AcceptedAsync(txn);
         await RefusedAsync(3, NotFound, new TxnRequest { Success = { new RequestOp() } });
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -138,7 +138,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
             new PutRequest { Key = Bytes("large"), Value = ByteString.CopyFrom(new byte[(3 << 20) - 7]) });
         await AcceptedAsync(new PutRequest { Key = Bytes("large"), Value = ByteString.CopyFrom(new byte[(3 << 19) - 100]) });
         await AcceptedAsync(Delete("large"));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -175,7 +175,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await RefusedAsync(11, Future, Do(Put("c/a"), Get("c/a", "", last + 1)));
         await AcceptedAsync(Get("c/a", "", -1));
         await RefusedAsync(11, Compacted, Do(Get("c/a", "", -1)));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -186,7 +186,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await RefusedAsync(3, NotFound, Do(Do(badRange), Do(badPut)));
         await RefusedAsync(11, Future, Do(badRange, Put("t/a")));
         await AcceptedAsync(Else(badRange, badPut));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -197,7 +197,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         var answer = (TxnResponse)await AcceptedAsync(txn);
         answer.Responses[1].ResponseRange.Kvs[0].Value.ShouldBe(Bytes("before"));
         answer.Responses[2].ResponseRange.Kvs[0].Value.ShouldBe(Bytes("within"));
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -234,7 +234,7 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
         await AcceptedAsync(new RangeRequest { Key = Bytes("s/a"), Limit = long.MaxValue, MaxModRevision = 1 });
         await AcceptedAsync(new RangeRequest { Key = Bytes("s/"), RangeEnd = All, Limit = long.MaxValue, SortTarget = SortTarget.Mod });
         await AcceptedAsync(new RangeRequest { Key = Bytes("s/"), RangeEnd = Bytes("a"), SortOrder = SortOrder.Descend });
-        await UnharmedAsync();
+        await AssertConsistentAsync();
     }
 
     [SkippableFact]
@@ -275,19 +275,19 @@ public sealed class DirectedCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
 
     private async Task RefusedAsync(int code, string text, KeyValueCall call)
     {
-        var answer = await pair.SameAsync(call);
+        var answer = await pair.CompareAsync(call);
         (answer.Code, answer.Text).ShouldBe((code, text), call.ToString());
     }
 
     private async Task<IMessage> AcceptedAsync(KeyValueCall call)
     {
-        var answer = await pair.SameAsync(call);
+        var answer = await pair.CompareAsync(call);
         (answer.Code, answer.Text).ShouldBe((0, ""), call.ToString());
         return answer.Message!;
     }
 
     /// <summary>Both servers still work and have the same data.</summary>
-    private async Task UnharmedAsync()
+    private async Task AssertConsistentAsync()
     {
         await AcceptedAsync(Put("unharmed"));
         await AcceptedAsync(Get("\0", ToTheEnd));

@@ -10,11 +10,11 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 /// </summary>
 public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
 {
-    private const int Remembered = 12;
+    private const int MaxRecentCalls = 12;
 
     private readonly RealEtcd _etcd = new();
     private readonly RealCluster _ours = new(1);
-    private readonly Queue<string> _lately = new();
+    private readonly Queue<string> _recentCalls = new();
     private WireCaller? _etcdCaller;
     private WireCaller? _ourCaller;
 
@@ -43,17 +43,17 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>Sends a call to both servers, asserts that the responses match, and returns etcd's response.</summary>
-    internal async Task<WireAnswer> SameAsync(KeyValueCall call)
+    internal async Task<WireAnswer> CompareAsync(KeyValueCall call)
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
-        _lately.Enqueue(call.ToString());
-        if (_lately.Count > Remembered)
-            _lately.Dequeue();
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        _recentCalls.Enqueue(call.ToString());
+        if (_recentCalls.Count > MaxRecentCalls)
+            _recentCalls.Dequeue();
 
         var etcd = await CallAsync(_etcdCaller!, call);
         var ours = await CallAsync(_ourCaller!, call);
-        (ours.Code, ours.Text).ShouldBe((etcd.Code, etcd.Text), Story());
-        ours.Message.ShouldBe(TieOrder.Like(ours.Message, etcd.Message, call.Request), Story());
+        (ours.Code, ours.Text).ShouldBe((etcd.Code, etcd.Text), DescribeRecentCalls());
+        ours.Message.ShouldBe(TieOrder.Align(ours.Message, etcd.Message, call.Request), DescribeRecentCalls());
         return etcd;
     }
 
@@ -66,7 +66,7 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
         }
         catch (RpcException e)
         {
-            throw new InvalidOperationException($"{(caller == _etcdCaller ? _etcd : _ours.Describe())}\n{Story()}", e);
+            throw new InvalidOperationException($"{(caller == _etcdCaller ? _etcd : _ours.Describe())}\n{DescribeRecentCalls()}", e);
         }
 
         if (answer.Message is not null)
@@ -74,11 +74,11 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
             var header = (ResponseHeader)answer.Message.Descriptor.FindFieldByName("header").Accessor.GetValue(answer.Message);
             (header.ClusterId, header.MemberId, header.RaftTerm) = (0, 0, 0);
             Revision = header.Revision;
-            LeaseAnswerOrder.Settle(answer.Message);
+            LeaseResponses.Normalize(answer.Message);
         }
 
         return answer;
     }
 
-    private string Story() => "The expected value is etcd's response. The last requests:\n" + string.Join('\n', _lately);
+    private string DescribeRecentCalls() => "The expected value is etcd's response. The last requests:\n" + string.Join('\n', _recentCalls);
 }

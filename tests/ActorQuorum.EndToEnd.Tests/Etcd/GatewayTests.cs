@@ -35,100 +35,100 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
     [SkippableFact]
     public async Task Keys_are_put_read_deleted_compared_and_compacted()
     {
-        await SameAsync("/v3/kv/put", """{"key":"Zm9v","value":"YmFy"}""");
-        await SameAsync("/v3/kv/put", """{"key":"Zm9v","value":"YmF6","prev_kv":true}""");
-        await SameAsync("/v3/kv/put", """{"key":"Zm9vMg==","value":"++//"}""");
-        await SameAsync("/v3/kv/put", """{"key":"Zm9vMw==","value":"AQID"}""");
-        await SameAsync("/v3/kv/range", """{"key":"Zm9v"}""");
-        await SameAsync("/v3/kv/range", """{"key":"Zm9v","range_end":"Zm9w"}""");
-        await SameAsync("/v3/kv/range", """{"key":"AA==","range_end":"AA==","limit":"2","sort_order":"DESCEND","sort_target":"MOD"}""");
-        await SameAsync("/v3/kv/range", """{"key":"AA==","rangeEnd":"AA==","sortOrder":1,"keysOnly":true}""");
-        await SameAsync("/v3/kv/range", """{"key":"AA==","range_end":"AA==","count_only":true,"serializable":true}""");
-        await SameAsync("/v3/kv/range", """{"key":"bm90aGluZw=="}""");
-        await SameAsync("/v3/kv/range", """{"key":"Zm9v","revision":2}""");
-        await SameAsync("/v3/kv/range", """{"key":"Zm9v","revision":"99"}""");
-        await SameAsync("/v3/kv/txn", """
+        await CompareAsync("/v3/kv/put", """{"key":"Zm9v","value":"YmFy"}""");
+        await CompareAsync("/v3/kv/put", """{"key":"Zm9v","value":"YmF6","prev_kv":true}""");
+        await CompareAsync("/v3/kv/put", """{"key":"Zm9vMg==","value":"++//"}""");
+        await CompareAsync("/v3/kv/put", """{"key":"Zm9vMw==","value":"AQID"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"Zm9v"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"Zm9v","range_end":"Zm9w"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"AA==","range_end":"AA==","limit":"2","sort_order":"DESCEND","sort_target":"MOD"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"AA==","rangeEnd":"AA==","sortOrder":1,"keysOnly":true}""");
+        await CompareAsync("/v3/kv/range", """{"key":"AA==","range_end":"AA==","count_only":true,"serializable":true}""");
+        await CompareAsync("/v3/kv/range", """{"key":"bm90aGluZw=="}""");
+        await CompareAsync("/v3/kv/range", """{"key":"Zm9v","revision":2}""");
+        await CompareAsync("/v3/kv/range", """{"key":"Zm9v","revision":"99"}""");
+        await CompareAsync("/v3/kv/txn", """
             {"compare":[{"result":"EQUAL","target":"VALUE","key":"Zm9v","value":"YmF6"}],
              "success":[{"requestPut":{"key":"Zm9v","value":"eA=="}},{"request_range":{"key":"Zm9v"}},
                         {"request_delete_range":{"key":"Zm9vMg==","prev_kv":true}}],
              "failure":[{"request_range":{"key":"Zm9v"}}]}
             """);
-        await SameAsync("/v3/kv/txn", """{"compare":[{"result":"LESS","target":"MOD","key":"Zm9v","mod_revision":"1"}]}""");
-        await SameAsync("/v3/kv/txn", "{}");
-        await SameAsync("/v3/kv/deleterange", """{"key":"Zm9v","prev_kv":true}""");
-        await SameAsync("/v3/kv/deleterange", """{"key":"Zm9v"}""");
-        await SameAsync("/v3/kv/compaction", """{"revision":"3"}""");
-        await SameAsync("/v3/kv/compaction", """{"revision":3}""");
-        await SameAsync("/v3/kv/compaction", """{"revision":1000}""");
-        await SameAsync("/v3/kv/range", """{"key":"Zm9v","revision":2}""");
-        await SameAsync("/v3beta/kv/range", """{"key":"Zm9vMw=="}""");
-        await SameAsync("/v3/kv/range?x=y", """{"key":"Zm9vMw==","unknown":[{}]}""");
-        await SameAsync("/v3/cluster/member/list", "{}");
-        await SameAsync("/v3/cluster/member/list", """{"linearizable":true}""");
-        await SameAsync("/v3/maintenance/status", "{}");
+        await CompareAsync("/v3/kv/txn", """{"compare":[{"result":"LESS","target":"MOD","key":"Zm9v","mod_revision":"1"}]}""");
+        await CompareAsync("/v3/kv/txn", "{}");
+        await CompareAsync("/v3/kv/deleterange", """{"key":"Zm9v","prev_kv":true}""");
+        await CompareAsync("/v3/kv/deleterange", """{"key":"Zm9v"}""");
+        await CompareAsync("/v3/kv/compaction", """{"revision":"3"}""");
+        await CompareAsync("/v3/kv/compaction", """{"revision":3}""");
+        await CompareAsync("/v3/kv/compaction", """{"revision":1000}""");
+        await CompareAsync("/v3/kv/range", """{"key":"Zm9v","revision":2}""");
+        await CompareAsync("/v3beta/kv/range", """{"key":"Zm9vMw=="}""");
+        await CompareAsync("/v3/kv/range?x=y", """{"key":"Zm9vMw==","unknown":[{}]}""");
+        await CompareAsync("/v3/cluster/member/list", "{}");
+        await CompareAsync("/v3/cluster/member/list", """{"linearizable":true}""");
+        await CompareAsync("/v3/maintenance/status", "{}");
     }
 
     [SkippableFact]
     public async Task Leases_are_granted_shown_and_revoked()
     {
-        await SameAsync("/v3/lease/grant", """{"TTL":1000,"ID":"7"}""");
-        await SameAsync("/v3/lease/grant", """{"TTL":1000,"ID":"7"}""");
-        await SameAsync("/v3/lease/grant", """{"TTL":"1"}""");
-        await SameAsync("/v3/lease/grant", """{"TTL":"9000000001"}""");
-        await SameAsync("/v3/kv/put", """{"key":"YQ==","value":"Yg==","lease":"7"}""");
-        await SameAsync("/v3/kv/range", """{"key":"YQ=="}""");
-        await SameAsync("/v3/lease/timetolive", """{"ID":"7","keys":true}""");
-        await SameAsync("/v3/kv/lease/timetolive", """{"ID":"8","keys":true}""");
-        await SameAsync("/v3/kv/lease/revoke", """{"ID":"7"}""");
-        await SameAsync("/v3/lease/revoke", """{"ID":"7"}""");
-        await SameAsync("/v3/kv/range", """{"key":"YQ=="}""");
+        await CompareAsync("/v3/lease/grant", """{"TTL":1000,"ID":"7"}""");
+        await CompareAsync("/v3/lease/grant", """{"TTL":1000,"ID":"7"}""");
+        await CompareAsync("/v3/lease/grant", """{"TTL":"1"}""");
+        await CompareAsync("/v3/lease/grant", """{"TTL":"9000000001"}""");
+        await CompareAsync("/v3/kv/put", """{"key":"YQ==","value":"Yg==","lease":"7"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"YQ=="}""");
+        await CompareAsync("/v3/lease/timetolive", """{"ID":"7","keys":true}""");
+        await CompareAsync("/v3/kv/lease/timetolive", """{"ID":"8","keys":true}""");
+        await CompareAsync("/v3/kv/lease/revoke", """{"ID":"7"}""");
+        await CompareAsync("/v3/lease/revoke", """{"ID":"7"}""");
+        await CompareAsync("/v3/kv/range", """{"key":"YQ=="}""");
     }
 
     [SkippableFact]
     public async Task Locks_and_elections()
     {
-        await SameAsync("/v3/lease/grant", """{"ID":"77","TTL":"600"}""");
-        await SameAsync("/v3/lease/grant", """{"ID":"78","TTL":"600"}""");
-        await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
-        await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
-        await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"78"}""", timeout: "4S");
+        await CompareAsync("/v3/lease/grant", """{"ID":"77","TTL":"600"}""");
+        await CompareAsync("/v3/lease/grant", """{"ID":"78","TTL":"600"}""");
+        await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
+        await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
+        await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"78"}""", timeout: "4S");
         await Eventually.HoldsAsync(
             "no client is waiting for the lock",
-            async () => await CandidatesAsync(_etcd.ClientAddress) == "1" && await CandidatesAsync(Ours) == "1");
-        await SameAsync("/v3/lock/lock", """{"name":"am9i","lease":"79"}""");
-        await SameAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
-        await SameAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
-        await SameAsync("/v3/lock/unlock", "{}");
+            async () => await CountCandidatesAsync(_etcd.ClientAddress) == "1" && await CountCandidatesAsync(OurAddress) == "1");
+        await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"79"}""");
+        await CompareAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
+        await CompareAsync("/v3/lock/unlock", """{"key":"am9iLzRk"}""");
+        await CompareAsync("/v3/lock/unlock", "{}");
 
-        await SameAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
-        await SameAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"77","value":"b25l"}""");
-        await SameAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"77","value":"dHdv"}""");
-        await SameAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"79","value":"dHdv"}""");
-        await SameAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
-        await SameAsync("/v3/election/proclaim", "{}");
-        await SameAsync(
+        await CompareAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
+        await CompareAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"77","value":"b25l"}""");
+        await CompareAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"77","value":"dHdv"}""");
+        await CompareAsync("/v3/election/campaign", """{"name":"Ym9zcw==","lease":"79","value":"dHdv"}""");
+        await CompareAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
+        await CompareAsync("/v3/election/proclaim", "{}");
+        await CompareAsync(
             "/v3/election/proclaim",
             """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"},"value":"eA=="}""");
-        await SameAsync("/v3/election/resign", "{}");
-        await SameAsync("/v3/election/resign", """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"}}""");
-        await SameAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
+        await CompareAsync("/v3/election/resign", "{}");
+        await CompareAsync("/v3/election/resign", """{"leader":{"name":"Ym9zcw==","key":"Ym9zcy80ZA==","rev":"1","lease":"77"}}""");
+        await CompareAsync("/v3/election/leader", """{"name":"Ym9zcw=="}""");
     }
 
     [SkippableFact]
     public async Task Refused_requests_have_the_same_error_messages()
     {
-        await SameAsync("/v3/kv/put", """{"key":"YQ==","value":"Yg==","lease":"77"}""");
-        await SameAsync("/v3/kv/put", """{"value":"Yg=="}""");
-        await SameAsync("/v3/kv/put", """{"key":"bm8=","ignore_value":true}""");
-        await SameAsync("/v3/kv/txn", """{"success":[{"request_put":{"key":"YQ=="}},{"request_put":{"key":"YQ=="}}]}""");
-        await SameAsync("/v3/kv/txn", """{"success":[{}]}""");
-        await SameAsync(
+        await CompareAsync("/v3/kv/put", """{"key":"YQ==","value":"Yg==","lease":"77"}""");
+        await CompareAsync("/v3/kv/put", """{"value":"Yg=="}""");
+        await CompareAsync("/v3/kv/put", """{"key":"bm8=","ignore_value":true}""");
+        await CompareAsync("/v3/kv/txn", """{"success":[{"request_put":{"key":"YQ=="}},{"request_put":{"key":"YQ=="}}]}""");
+        await CompareAsync("/v3/kv/txn", """{"success":[{}]}""");
+        await CompareAsync(
             "/v3/kv/txn",
             $$"""{"success":[{{string.Join(',', Enumerable.Repeat("{\"request_range\":{\"key\":\"YQ==\"}}", 129))}}]}""");
-        await SameAsync("/v3/kv/put", Put(1_600_000));
-        await SameAsync("/v3/kv/put", Put(3_000_000));
-        await SameAsync("/v3/kv/range", """{"key":"YQ=="}""", timeout: "1x");
-        await SameAsync("/v3/kv/range", """{"key":"YQ=="}""");
+        await CompareAsync("/v3/kv/put", Put(1_600_000));
+        await CompareAsync("/v3/kv/put", Put(3_000_000));
+        await CompareAsync("/v3/kv/range", """{"key":"YQ=="}""", timeout: "1x");
+        await CompareAsync("/v3/kv/range", """{"key":"YQ=="}""");
     }
 
     /// <summary>Only the status is compared, because the error messages contain type names from each server's parser.</summary>
@@ -140,47 +140,47 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         string[] keys = ["\"!\"", "\"YQ=x\"", "5", "true", "{}"];
         string[] limits = ["\"5\"", "\"5x\"", "1.5", "9223372036854775808", "\"-1\"", "true", "{}", "null"];
         string[] orders = ["\"ASCEND\"", "2", "\"BAD\"", "true", "{}"];
-        foreach (var body in bodies) await SameStatusAsync(body);
-        foreach (var key in keys) await SameStatusAsync($$"""{"key":{{key}}}""");
-        foreach (var limit in limits) await SameStatusAsync($$"""{"key":"YQ==","limit":{{limit}}}""");
-        foreach (var order in orders) await SameStatusAsync($$"""{"key":"YQ==","sort_order":{{order}}}""");
+        foreach (var body in bodies) await CompareStatusAsync(body);
+        foreach (var key in keys) await CompareStatusAsync($$"""{"key":{{key}}}""");
+        foreach (var limit in limits) await CompareStatusAsync($$"""{"key":"YQ==","limit":{{limit}}}""");
+        foreach (var order in orders) await CompareStatusAsync($$"""{"key":"YQ==","sort_order":{{order}}}""");
     }
 
     [SkippableFact]
     public async Task Unknown_paths_and_verbs_are_refused_in_the_same_way()
     {
         string[] paths = ["/v3/kv/nope", "/v3/kv/put/", "/v3/", "/V3/kv/put", "/v3alpha/kv/put", "/v3x", "/", "/nope"];
-        foreach (var path in paths) await SameAsync(path, "{}");
-        foreach (var verb in new[] { HttpMethod.Get, HttpMethod.Put, HttpMethod.Delete }) await SameAsync("/v3/kv/range", null, verb);
+        foreach (var path in paths) await CompareAsync(path, "{}");
+        foreach (var verb in new[] { HttpMethod.Get, HttpMethod.Put, HttpMethod.Delete }) await CompareAsync("/v3/kv/range", null, verb);
         foreach (var path in new[] { "/health", "/version" })
             foreach (var verb in new[] { HttpMethod.Post, HttpMethod.Put, HttpMethod.Delete })
-                await SameAsync(path, null, verb);
+                await CompareAsync(path, null, verb);
     }
 
     [SkippableFact]
     public async Task A_healthy_node_reports_its_health()
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
 
         // Retry, because a server reports itself as unhealthy if its check takes more than a second.
-        var (etcd, ours) = (await HealthyAsync(_etcd.ClientAddress), await HealthyAsync(Ours));
+        var (etcd, ours) = (await WaitForHealthyAsync(_etcd.ClientAddress), await WaitForHealthyAsync(OurAddress));
 
         // etcd 3.5 adds a reason, and etcd 3.4 does not.
         ours.Replace(",\"reason\":\"\"", "", StringComparison.Ordinal).ShouldBe(etcd);
 
-        static Task<string> HealthyAsync(string address) => Eventually.GivesAsync(
+        static Task<string> WaitForHealthyAsync(string address) => Eventually.GetAsync(
             $"{address} is healthy",
-            async () => await AskAsync(address, "/health", null, HttpMethod.Get) is { Status: HttpStatusCode.OK } answer
+            async () => await SendAsync(address, "/health", null, HttpMethod.Get) is { Status: HttpStatusCode.OK } answer
                 ? answer.Body
                 : null);
     }
 
-    private string Ours => _ours.Nodes[0].ClientAddress;
+    private string OurAddress => _ours.Nodes[0].ClientAddress;
 
     /// <summary>The number of clients that have the lock <c>job</c> or wait for it.</summary>
-    private static async Task<string> CandidatesAsync(string address)
+    private static async Task<string> CountCandidatesAsync(string address)
     {
-        var answer = await AskAsync(address, "/v3/kv/range", """{"key":"am9iLw==","range_end":"am9iMA==","count_only":true}""", null);
+        var answer = await SendAsync(address, "/v3/kv/range", """{"key":"am9iLw==","range_end":"am9iMA==","count_only":true}""", null);
         return Count().Match(answer.Body).Groups[1].Value;
     }
 
@@ -193,25 +193,25 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
     [GeneratedRegex(
         "\"(cluster_id|member_id|raft_term|ID|leader|raftIndex|raftTerm|raftAppliedIndex"
         + "|dbSize|dbSizeInUse|version|name)\":\"[^\"]*\"|http://[^\"]*")]
-    private static partial Regex OwnNumbers();
+    private static partial Regex ServerSpecificValues();
 
-    private async Task SameAsync(string path, string? body, HttpMethod? verb = null, string? timeout = null)
+    private async Task CompareAsync(string path, string? body, HttpMethod? verb = null, string? timeout = null)
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
-        var etcd = await AskAsync(_etcd.ClientAddress, path, body, verb, timeout);
-        var ours = await AskAsync(Ours, path, body, verb, timeout);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        var etcd = await SendAsync(_etcd.ClientAddress, path, body, verb, timeout);
+        var ours = await SendAsync(OurAddress, path, body, verb, timeout);
         ours.ShouldBe(etcd, $"{verb ?? HttpMethod.Post} {path} {(body?.Length > 300 ? body[..300] : body)}");
     }
 
-    private async Task SameStatusAsync(string body)
+    private async Task CompareStatusAsync(string body)
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
-        var etcd = await AskAsync(_etcd.ClientAddress, "/v3/kv/range", body, null);
-        var ours = await AskAsync(Ours, "/v3/kv/range", body, null);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        var etcd = await SendAsync(_etcd.ClientAddress, "/v3/kv/range", body, null);
+        var ours = await SendAsync(OurAddress, "/v3/kv/range", body, null);
         ours.Status.ShouldBe(etcd.Status, body);
     }
 
-    private static async Task<(HttpStatusCode Status, string? ContentType, string Body)> AskAsync(
+    private static async Task<(HttpStatusCode Status, string? ContentType, string Body)> SendAsync(
         string address, string path, string? body, HttpMethod? verb, string? timeout = null)
     {
         using var request = new HttpRequestMessage(verb ?? HttpMethod.Post, $"http://{address}{path}")
@@ -232,11 +232,11 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
 
         // A key's "version" must match. Only the server's version may differ.
         var isStatus = path.EndsWith("/status", StringComparison.Ordinal) || path.EndsWith("/list", StringComparison.Ordinal);
-        var shown = OwnNumbers().Replace(
-            text, own => own.Value.StartsWith("\"version", StringComparison.Ordinal) && !isStatus ? own.Value : "own");
+        var normalized = ServerSpecificValues().Replace(
+            text, match => match.Value.StartsWith("\"version", StringComparison.Ordinal) && !isStatus ? match.Value : "own");
 
         // etcd 3.4 returns 412 here, and etcd 3.5 returns 400.
         var status = response.StatusCode == HttpStatusCode.PreconditionFailed ? HttpStatusCode.BadRequest : response.StatusCode;
-        return (status, response.Content.Headers.ContentType?.ToString(), shown);
+        return (status, response.Content.Headers.ContentType?.ToString(), normalized);
     }
 }

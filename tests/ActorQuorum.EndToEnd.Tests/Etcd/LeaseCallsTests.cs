@@ -17,12 +17,12 @@ public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     public async Task Leases_delete_the_same_keys(int seed)
     {
         var random = new Random(seed);
-        for (var i = 0; i < 400; i++) await pair.SameAsync(Draw(random));
-        for (var id = 0; id < Leases; id++) await pair.SameAsync(new LeaseRevokeRequest { ID = id });
-        await pair.SameAsync(Get("k", ToTheEnd));
+        for (var i = 0; i < 400; i++) await pair.CompareAsync(NextCall(random));
+        for (var id = 0; id < Leases; id++) await pair.CompareAsync(new LeaseRevokeRequest { ID = id });
+        await pair.CompareAsync(Get("k", ToTheEnd));
     }
 
-    private static KeyValueCall Draw(Random random)
+    private static KeyValueCall NextCall(Random random)
     {
         // Lease 0 does not exist.
         var (id, key) = (random.Next(Leases), $"k{random.Next(Keys)}");
@@ -49,10 +49,10 @@ public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
 }
 
 /// <summary>etcd returns leases and their keys in any order, and the remaining time depends on the moment of the call.</summary>
-internal static class LeaseAnswerOrder
+internal static class LeaseResponses
 {
     /// <summary>Sorts an answer, and removes the remaining time of a lease that exists.</summary>
-    public static void Settle(IMessage answer)
+    public static void Normalize(IMessage answer)
     {
         if (answer is LeaseLeasesResponse all)
         {

@@ -49,11 +49,11 @@ internal sealed class RandomCalls(int seed, int keys)
         var first = _random.Next(keys);
         return new DeleteRangeRequest
         {
-            Key = KeyOf(first),
+            Key = ToKey(first),
             RangeEnd = _random.Next(100) switch
             {
                 < 60 => ByteString.Empty,
-                < 94 => KeyOf(first + _random.Next(-1, 8)),
+                < 94 => ToKey(first + _random.Next(-1, 8)),
                 < 97 when mayBeOpen => ByteString.CopyFrom(0),
                 _ => RangeEndAbove(first),
             },
@@ -127,20 +127,20 @@ internal sealed class RandomCalls(int seed, int keys)
         return compare;
     }
 
-    private IEnumerable<T> Some<T>(int most, Func<T> draw) => Enumerable.Range(0, _random.Next(most + 1)).Select(_ => draw());
+    private IEnumerable<T> Some<T>(int maxCount, Func<T> create) => Enumerable.Range(0, _random.Next(maxCount + 1)).Select(_ => create());
 
-    private ByteString Key() => Chance(1) ? ByteString.Empty : KeyOf(_random.Next(keys));
+    private ByteString Key() => Chance(1) ? ByteString.Empty : ToKey(_random.Next(keys));
 
-    private static ByteString KeyOf(int number) => KeyValueCall.Bytes($"k{Math.Max(0, number):000}");
+    private static ByteString ToKey(int number) => KeyValueCall.Bytes($"k{Math.Max(0, number):000}");
 
     private ByteString RangeEnd() => _random.Next(10) switch
     {
         < 4 => ByteString.Empty,
         < 6 => ByteString.CopyFrom(0),
-        _ => KeyOf(_random.Next(keys + 1)),
+        _ => ToKey(_random.Next(keys + 1)),
     };
 
-    private ByteString RangeEndAbove(int first) => Chance(90) ? ByteString.Empty : KeyOf(_random.Next(first, keys + 1));
+    private ByteString RangeEndAbove(int first) => Chance(90) ? ByteString.Empty : ToKey(_random.Next(first, keys + 1));
 
     private ByteString Value() => KeyValueCall.Bytes(new string((char)('a' + _random.Next(3)), _random.Next(4)));
 

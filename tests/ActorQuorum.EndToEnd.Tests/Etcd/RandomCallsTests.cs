@@ -30,7 +30,7 @@ public sealed class RandomCallsTests(ITestOutputHelper output)
 
     private async Task ReplayAsync(int seed, int keys)
     {
-        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.Missing);
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         output.WriteLine($"seed {seed}, {keys} keys");
         await using var pair = new EtcdPair();
         await pair.InitializeAsync();
@@ -39,7 +39,7 @@ public sealed class RandomCallsTests(ITestOutputHelper output)
         for (var number = 1; number <= Calls; number++)
         {
             var call = calls.Next(pair.Revision);
-            var answer = await SameAsync(pair, call, $"seed {seed}, {keys} keys, request {number}");
+            var answer = await CompareAsync(pair, call, $"seed {seed}, {keys} keys, request {number}");
             var outcome = $"{call.Method} {answer.Code.ToString(CultureInfo.InvariantCulture)} {answer.Text}";
             outcomes[outcome] = outcomes.GetValueOrDefault(outcome) + 1;
         }
@@ -49,11 +49,11 @@ public sealed class RandomCallsTests(ITestOutputHelper output)
         outcomes.Count.ShouldBeGreaterThan(15, "the requests cause every kind of answer");
     }
 
-    private static async Task<WireAnswer> SameAsync(EtcdPair pair, KeyValueCall call, string where)
+    private static async Task<WireAnswer> CompareAsync(EtcdPair pair, KeyValueCall call, string where)
     {
         try
         {
-            return await pair.SameAsync(call);
+            return await pair.CompareAsync(call);
         }
         catch (ShouldAssertException e)
         {

@@ -13,49 +13,49 @@ internal static class TieOrder
     private const int StableUpTo = 12;
 
     /// <summary>Returns etcd's response with tied keys rearranged into our node's order.</summary>
-    public static IMessage? Like(IMessage? ours, IMessage? etcds, IMessage request)
+    public static IMessage? Align(IMessage? ours, IMessage? theirs, IMessage request)
     {
-        switch (ours, etcds, request)
+        switch (ours, theirs, request)
         {
             case (RangeResponse our, RangeResponse etcd, RangeRequest range):
-                return Like(our, etcd, range);
+                return Align(our, etcd, range);
             case (TxnResponse our, TxnResponse etcd, TxnRequest txn):
                 var operations = etcd.Succeeded ? txn.Success : txn.Failure;
                 for (var i = 0; i < Math.Min(our.Responses.Count, etcd.Responses.Count); i++)
                 {
                     if (operations[i].RequestRange is { } nestedRange)
                         etcd.Responses[i].ResponseRange =
-                            Like(our.Responses[i].ResponseRange, etcd.Responses[i].ResponseRange, nestedRange);
+                            Align(our.Responses[i].ResponseRange, etcd.Responses[i].ResponseRange, nestedRange);
                     else if (operations[i].RequestTxn is { } nestedTxn)
-                        Like(our.Responses[i].ResponseTxn, etcd.Responses[i].ResponseTxn, nestedTxn);
+                        Align(our.Responses[i].ResponseTxn, etcd.Responses[i].ResponseTxn, nestedTxn);
                 }
 
                 return etcd;
             default:
-                return etcds;
+                return theirs;
         }
     }
 
-    private static RangeResponse Like(RangeResponse ours, RangeResponse etcds, RangeRequest range)
+    private static RangeResponse Align(RangeResponse ours, RangeResponse theirs, RangeRequest range)
     {
-        if (range.SortTarget == SortTarget.Key || etcds.Count <= StableUpTo || ours?.Kvs.Count != etcds.Kvs.Count)
-            return etcds;
-        var like = etcds.Clone();
-        for (var from = 0; from < etcds.Kvs.Count;)
+        if (range.SortTarget == SortTarget.Key || theirs.Count <= StableUpTo || ours?.Kvs.Count != theirs.Kvs.Count)
+            return theirs;
+        var aligned = theirs.Clone();
+        for (var from = 0; from < theirs.Kvs.Count;)
         {
-            var rank = Rank(etcds.Kvs[from], range);
-            var keys = etcds.Kvs.Skip(from).TakeWhile(kv => Rank(kv, range).Equals(rank)).ToArray();
+            var rank = Rank(theirs.Kvs[from], range);
+            var keys = theirs.Kvs.Skip(from).TakeWhile(kv => Rank(kv, range).Equals(rank)).ToArray();
             var ourKeys = ours.Kvs.Skip(from).Take(keys.Length).ToArray();
-            var isCut = etcds.More && from + keys.Length == etcds.Kvs.Count;
-            var isSame = isCut
+            var isTruncated = theirs.More && from + keys.Length == theirs.Kvs.Count;
+            var isSame = isTruncated
                 ? ourKeys.All(kv => Rank(kv, range).Equals(rank))
                 : keys.ToHashSet().SetEquals(ourKeys);
             for (var i = 0; isSame && i < keys.Length; i++)
-                like.Kvs[from + i] = ourKeys[i];
+                aligned.Kvs[from + i] = ourKeys[i];
             from += keys.Length;
         }
 
-        return like;
+        return aligned;
     }
 
     // With keys_only, all values are empty and therefore equal.

@@ -9,17 +9,17 @@ public sealed class WatchGatewayTests(EtcdPair pair) : IClassFixture<EtcdPair>
     [SkippableFact]
     public async Task A_watch_sends_the_same_lines()
     {
-        await pair.SameAsync(Put("j/a", "1"));
+        await pair.CompareAsync(Put("j/a", "1"));
         var first = pair.Revision;
-        await pair.SameAsync(Delete("j/a"));
+        await pair.CompareAsync(Delete("j/a"));
         using var http = new HttpClient();
         using var etcd = await OpenAsync(http, pair.Addresses.Etcd, first);
         using var ours = await OpenAsync(http, pair.Addresses.Ours, first);
-        await SameAsync(events: 2);
-        await pair.SameAsync(Put("j/b", "2"));
-        await SameAsync(events: 1);
+        await CompareAsync(events: 2);
+        await pair.CompareAsync(Put("j/b", "2"));
+        await CompareAsync(events: 1);
 
-        async Task SameAsync(int events) => (await ReadAsync(ours, events)).ShouldBe(await ReadAsync(etcd, events));
+        async Task CompareAsync(int events) => (await ReadAsync(ours, events)).ShouldBe(await ReadAsync(etcd, events));
     }
 
     private static async Task<StreamReader> OpenAsync(HttpClient http, string address, long revision)
@@ -35,7 +35,7 @@ public sealed class WatchGatewayTests(EtcdPair pair) : IClassFixture<EtcdPair>
     /// <summary>Reads lines until the given number of events has arrived. The number of events per line depends on timing.</summary>
     private static async Task<string[]> ReadAsync(StreamReader lines, int events)
     {
-        var said = new List<string>();
+        var received = new List<string>();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (events > 0)
         {
@@ -44,14 +44,14 @@ public sealed class WatchGatewayTests(EtcdPair pair) : IClassFixture<EtcdPair>
             result.Remove("header");
             if (result["events"] is not JsonArray changes)
             {
-                said.Add(result.ToJsonString());
+                received.Add(result.ToJsonString());
                 continue;
             }
 
             events -= changes.Count;
-            said.AddRange(changes.Select(change => change!.ToJsonString()));
+            received.AddRange(changes.Select(change => change!.ToJsonString()));
         }
 
-        return [.. said];
+        return [.. received];
     }
 }

@@ -28,7 +28,7 @@ internal sealed class WatchPair : IDisposable
     public Task CancelAsync(long id) => SendAsync(new() { CancelRequest = new() { WatchId = id } });
 
     /// <summary>Reads the given number of events or control responses from both streams, and asserts that they match.</summary>
-    public async Task<string[]> SameAsync(int count)
+    public async Task<string[]> CompareAsync(int count)
     {
         var (etcd, ours) = (await ReadAsync(_calls[0], count), await ReadAsync(_calls[1], count));
         ours.ShouldBe(etcd);
@@ -48,23 +48,23 @@ internal sealed class WatchPair : IDisposable
     private static async Task<string[]> ReadAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, int count)
     {
         using var timeout = new CancellationTokenSource(s_timeout);
-        var said = new List<(long Watch, long Revision, string Text)>();
-        while (said.Count < count)
+        var received = new List<(long Watch, long Revision, string Text)>();
+        while (received.Count < count)
         {
             if (!await call.ResponseStream.MoveNext(timeout.Token))
-                throw new InvalidOperationException($"the stream ended after: {string.Join('\n', said)}");
+                throw new InvalidOperationException($"the stream ended after: {string.Join('\n', received)}");
             var answer = call.ResponseStream.Current;
             answer.Header.Revision.ShouldBeGreaterThanOrEqualTo(
                 answer.Events.Select(change => change.Kv.ModRevision).DefaultIfEmpty().Max());
             foreach (var change in answer.Events)
-                said.Add((answer.WatchId, change.Kv.ModRevision, $"{answer.WatchId}: {change}"));
+                received.Add((answer.WatchId, change.Kv.ModRevision, $"{answer.WatchId}: {change}"));
             if (answer.Events.Count > 0) continue;
             answer.Header = new() { Revision = answer.Header.Revision };
-            said.Add((answer.WatchId, answer.Created ? 0 : long.MaxValue, answer.ToString()));
+            received.Add((answer.WatchId, answer.Created ? 0 : long.MaxValue, answer.ToString()));
         }
 
         // The order between watches depends on timing, too.
-        var sorted = said.OrderBy(line => line.Watch).ThenBy(line => line.Revision).ThenBy(line => line.Text, StringComparer.Ordinal);
+        var sorted = received.OrderBy(line => line.Watch).ThenBy(line => line.Revision).ThenBy(line => line.Text, StringComparer.Ordinal);
         return [.. sorted.Select(line => line.Text)];
     }
 }

@@ -25,7 +25,7 @@ internal sealed class BrokenServer : IAsyncDisposable
     public int Cuts => Volatile.Read(ref _cuts);
 
     /// <summary>Accepts connections and never answers.</summary>
-    public static BrokenServer Silent() => new((client, stop) => PassAsync(client, null, null, stop));
+    public static BrokenServer Silent() => new((client, stop) => ForwardAsync(client, null, null, stop));
 
     /// <summary>
     /// Forwards everything to a node. A request with this path reaches the node, but the client's connection is closed first.
@@ -37,9 +37,9 @@ internal sealed class BrokenServer : IAsyncDisposable
         {
             using var node = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await node.ConnectAsync(IPEndPoint.Parse(nodeAddress), stop);
-            var answers = PassAsync(node, client, null, stop);
+            var answers = ForwardAsync(node, client, null, stop);
             var text = System.Text.Encoding.ASCII.GetBytes(path);
-            await PassAsync(client, node, CutAfter, stop);
+            await ForwardAsync(client, node, CutAfter, stop);
             await answers;
 
             // Close the connection before the request is forwarded, because the node might answer quickly.
@@ -62,7 +62,7 @@ internal sealed class BrokenServer : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private static async Task PassAsync(Socket from, Socket? to, IsLast? isLast, CancellationToken stop)
+    private static async Task ForwardAsync(Socket from, Socket? to, IsLast? isLast, CancellationToken stop)
     {
         var buffer = new byte[64 << 10];
         try

@@ -18,8 +18,8 @@ internal sealed class CliProcess : IAsyncDisposable
     private CliProcess(ProcessStartInfo start)
     {
         _process = new Process { StartInfo = start };
-        _process.OutputDataReceived += (_, line) => Keep(_lines, line.Data);
-        _process.ErrorDataReceived += (_, line) => Keep(_errors, line.Data);
+        _process.OutputDataReceived += (_, line) => Append(_lines, line.Data);
+        _process.ErrorDataReceived += (_, line) => Append(_errors, line.Data);
         _process.Start();
         _id = _process.Id;
         _process.BeginOutputReadLine();
@@ -68,7 +68,7 @@ internal sealed class CliProcess : IAsyncDisposable
     public static async Task<CliProcess> RunAsync(CliProcess process)
     {
         await using (process)
-            await process.ExitAsync();
+            await process.WaitForExitAsync();
         return process;
     }
 
@@ -89,22 +89,22 @@ internal sealed class CliProcess : IAsyncDisposable
 
     public void Kill() => _process.Kill();
 
-    public async Task<int> ExitAsync(TimeSpan? within = null)
+    public async Task<int> WaitForExitAsync(TimeSpan? timeout = null)
     {
-        using var deadline = new CancellationTokenSource(within ?? Timeout);
+        using var deadline = new CancellationTokenSource(timeout ?? Timeout);
         try
         {
             await _process.WaitForExitAsync(deadline.Token);
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"The process is still running after {(within ?? Timeout).TotalSeconds} s. {this}");
+            throw new TimeoutException($"The process is still running after {(timeout ?? Timeout).TotalSeconds} s. {this}");
         }
 
         return _process.ExitCode;
     }
 
-    public Task PrintsAsync(string text) => Eventually.HoldsAsync(
+    public Task WaitForOutputAsync(string text) => Eventually.HoldsAsync(
         $"prints \"{text}\"", () => (Output + Errors).Contains(text, StringComparison.Ordinal), ToString);
 
     public override string ToString() =>
@@ -126,7 +126,7 @@ internal sealed class CliProcess : IAsyncDisposable
         Environment = { ["NO_COLOR"] = "1", ["ETCDCTL_API"] = "3" },
     };
 
-    private static void Keep(List<string> lines, string? line)
+    private static void Append(List<string> lines, string? line)
     {
         lock (lines)
         {

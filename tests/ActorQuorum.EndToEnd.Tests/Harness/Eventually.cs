@@ -9,17 +9,17 @@ internal static class Eventually
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     public static Task HoldsAsync(string what, Func<Task<bool>> condition, Func<string>? describe = null, TimeSpan? within = null) =>
-        GivesAsync(what, async () => await condition() ? new object() : null, describe, within);
+        GetAsync(what, async () => await condition() ? new object() : null, describe, within);
 
     public static Task HoldsAsync(string what, Func<bool> condition, Func<string>? describe = null) =>
         HoldsAsync(what, () => Task.FromResult(condition()), describe);
 
-    public static async Task<T> GivesAsync<T>(string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null)
+    public static async Task<T> GetAsync<T>(string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null)
         where T : class
     {
         using var timer = new PeriodicTimer(Pause);
         using var deadline = new CancellationTokenSource(within ?? Timeout);
-        var unanswered = "";
+        var lastError = "";
         while (true)
         {
             try
@@ -29,7 +29,7 @@ internal static class Eventually
             }
             catch (CallFailedException e)
             {
-                unanswered = $" The last error was: {e.Message}.";
+                lastError = $" The last error was: {e.Message}.";
             }
 
             try
@@ -39,7 +39,7 @@ internal static class Eventually
             catch (OperationCanceledException)
             {
                 throw new TimeoutException(
-                    $"Not true within {(within ?? Timeout).TotalSeconds} s: {what}.{unanswered} {describe?.Invoke()}");
+                    $"Not true within {(within ?? Timeout).TotalSeconds} s: {what}.{lastError} {describe?.Invoke()}");
             }
         }
     }

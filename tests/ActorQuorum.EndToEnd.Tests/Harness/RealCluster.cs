@@ -52,7 +52,7 @@ internal sealed class RealCluster : IAsyncDisposable
     }
 
     /// <summary>The leader that a majority of all members follows.</summary>
-    public Task<RealNode> LeaderAsync() => Eventually.GivesAsync("a majority follows one leader", FindLeaderAsync, Describe);
+    public Task<RealNode> LeaderAsync() => Eventually.GetAsync("a majority follows one leader", FindLeaderAsync, Describe);
 
     public async Task<RealNode> FollowerAsync()
     {
@@ -70,7 +70,7 @@ internal sealed class RealCluster : IAsyncDisposable
     }
 
     /// <summary>Configures an additional node, but does not start it. It is not a founder, so its file lists only itself.</summary>
-    public RealNode Newcomer(string clusterName = "e2e")
+    public RealNode CreateNewcomer(string clusterName = "e2e")
     {
         var node = Describe(_nodes.Count + 1);
         _nodes.Add(node);

@@ -4,7 +4,7 @@ namespace ActorQuorum.EndToEnd.Tests.Harness;
 internal sealed class RealEtcd : IAsyncDisposable
 {
     /// <summary>The reason for skipping a test if etcd is not installed.</summary>
-    public const string Missing = "etcd (Debian: etcd-server) is not installed, so there are no answers to compare.";
+    public const string SkipReason = "etcd (Debian: etcd-server) is not installed, so there are no answers to compare.";
 
     private static readonly string? Program = CliProcess.Find("etcd");
 
@@ -24,7 +24,7 @@ internal sealed class RealEtcd : IAsyncDisposable
             $"--name=real", $"--data-dir={Path.Combine(_folder.Path, "data")}",
             $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=real={peer}");
-        await _process.PrintsAsync("ready to serve client requests");
+        await _process.WaitForOutputAsync("ready to serve client requests");
     }
 
     public override string ToString() => _process?.ToString() ?? "etcd was not started";

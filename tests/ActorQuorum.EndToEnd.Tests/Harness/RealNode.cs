@@ -49,7 +49,7 @@ internal sealed class RealNode : IAsyncDisposable
     public async Task KillAsync()
     {
         Process!.Kill();
-        await Process.ExitAsync();
+        await Process.WaitForExitAsync();
     }
 
     public Task<PutResponse> PutAsync(string key, string value) =>

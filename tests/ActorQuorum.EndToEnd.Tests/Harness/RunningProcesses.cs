@@ -4,7 +4,7 @@ namespace ActorQuorum.EndToEnd.Tests.Harness;
 internal static class RunningProcesses
 {
     /// <summary>Returns the ids of the running processes whose command line contains <paramref name="text"/>.</summary>
-    public static int[] Naming(string text) =>
+    public static int[] FindByCommandLine(string text) =>
         [.. Directory.GetDirectories("/proc").Select(Path.GetFileName).Where(name => int.TryParse(name, out _))
             .Where(name => CommandLine(name!).Contains(text, StringComparison.Ordinal)).Select(int.Parse!)];
 

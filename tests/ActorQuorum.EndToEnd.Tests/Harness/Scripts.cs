@@ -13,23 +13,23 @@ internal sealed class Scripts : IDisposable
 
     private string Folder => Path.Combine(_scratch.Path, "role scripts");
 
-    private string Notes => Path.Combine(Folder, "notes");
+    private string LogPath => Path.Combine(Folder, "notes");
 
     /// <summary>Writes a script that records its name and some variables, and then runs a command.</summary>
     public string Write(string name, string variables, string then = "true")
     {
         var path = Path.Combine(Folder, name);
-        File.WriteAllText(path, $"#!/bin/sh\necho \"{name} {variables}\" >> '{Notes}'\n{then}\n");
+        File.WriteAllText(path, $"#!/bin/sh\necho \"{name} {variables}\" >> '{LogPath}'\n{then}\n");
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return path;
     }
 
     /// <summary>The recorded lines, one for each run.</summary>
-    public string[] Noted() => File.Exists(Notes) ? File.ReadAllLines(Notes) : [];
+    public string[] ReadLog() => File.Exists(LogPath) ? File.ReadAllLines(LogPath) : [];
 
-    public Task NotesAsync(string line) =>
-        Eventually.HoldsAsync($"a script records \"{line}\"", () => Noted().Contains(line), () => string.Join('\n', Noted()));
+    public Task WaitForLineAsync(string line) =>
+        Eventually.HoldsAsync($"a script records \"{line}\"", () => ReadLog().Contains(line), () => string.Join('\n', ReadLog()));
 
     public void Dispose() => _scratch.Dispose();
 }

@@ -25,7 +25,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
     private readonly int _basePort = FreePorts.BasePort();
 
     /// <summary>Whether the test itself starts the first node.</summary>
-    public bool HasFirst { get; init; }
+    public bool HasExternalFirstNode { get; init; }
 
     public int BroadcastPort { get; } = FreePorts.Broadcast();
 
@@ -34,10 +34,10 @@ internal sealed class VotingNetwork : IAsyncDisposable
 
     public VotingMember Start(string? name, int port, params IEnumerable<string> options)
     {
-        string[] named = name is null ? [] : ["-n", name];
+        string[] nameOption = name is null ? [] : ["-n", name];
         var process = CliProcess.Start(
             ["vote", "127.0.0.1", $"{port}", Broadcast, $"{BroadcastPort}", "--lost", Lost,
-            "--discovery-window", _members.Count == 0 && !HasFirst ? FirstWindow : LaterWindow, .. named, .. options]);
+            "--discovery-window", _members.Count == 0 && !HasExternalFirstNode ? FirstWindow : LaterWindow, .. nameOption, .. options]);
         var member = new VotingMember(name ?? "", process);
         _members.Add(member);
         return member;
@@ -50,13 +50,13 @@ internal sealed class VotingNetwork : IAsyncDisposable
         foreach (var name in names)
         {
             started.Add(Start(name, Port(_members.Count + 1), options));
-            await started[^1].Process.PrintsAsync("listens at");
+            await started[^1].Process.WaitForOutputAsync("listens at");
         }
 
         return [.. started];
     }
 
-    public void Fling(byte[] datagram)
+    public void SendBroadcast(byte[] datagram)
     {
         using var socket = new UdpClient { EnableBroadcast = true };
         socket.Send(datagram, new IPEndPoint(IPAddress.Parse(Broadcast), BroadcastPort));
@@ -72,7 +72,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
 internal sealed record VotingMember(string Name, CliProcess Process)
 {
     /// <summary>Waits until the node reports the given master.</summary>
-    public Task FollowsAsync(string master) => Eventually.HoldsAsync(
+    public Task WaitForMasterAsync(string master) => Eventually.HoldsAsync(
         $"{Name} sets {master} as new master", () => Master == master, Process.ToString);
 
     /// <summary>The last reported master. Null if there is none.</summary>
@@ -85,12 +85,12 @@ internal sealed record VotingMember(string Name, CliProcess Process)
     public async Task KillAsync()
     {
         Process.Kill();
-        await Process.ExitAsync();
+        await Process.WaitForExitAsync();
     }
 
     public async Task LeaveAsync()
     {
         Process.Type("q");
-        (await Process.ExitAsync()).ShouldBe(0, Process.ToString());
+        (await Process.WaitForExitAsync()).ShouldBe(0, Process.ToString());
     }
 }

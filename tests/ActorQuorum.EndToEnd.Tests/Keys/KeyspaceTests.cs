@@ -16,11 +16,11 @@ public sealed class KeyspaceTests
 
     [Fact]
     public void Keys_in_the_default_namespace_are_stored_unchanged() =>
-        Keyspace.Default.Stored("user/1").ShouldBe(ByteString.CopyFromUtf8("user/1"));
+        Keyspace.Default.ToStoredKey("user/1").ShouldBe(ByteString.CopyFromUtf8("user/1"));
 
     [Fact]
     public void A_key_of_another_namespace_has_a_prefix_with_the_name() =>
-        Keyspace.Named("shop").Stored("user/1").ToByteArray().ShouldBe([255, .. "shop/user/1"u8]);
+        Keyspace.Named("shop").ToStoredKey("user/1").ToByteArray().ShouldBe([255, .. "shop/user/1"u8]);
 
     [Fact]
     public void The_name_default_means_the_default_namespace() => Keyspace.Named("default").ShouldBeSameAs(Keyspace.Default);
@@ -29,7 +29,7 @@ public sealed class KeyspaceTests
     public void A_stored_key_is_shown_as_it_was_given() => Check.QuickThrowOnFailure(Prop.ForAll(
         Key.ToArbitrary(),
         Gen.Elements(Names).ToArbitrary(),
-        (key, name) => Keyspace.Named(name).Shown(Keyspace.Named(name).Stored(key)).ToStringUtf8() == key));
+        (key, name) => Keyspace.Named(name).ToDisplayKey(Keyspace.Named(name).ToStoredKey(key)).ToStringUtf8() == key));
 
     [Fact]
     public void A_range_contains_only_keys_of_its_namespace() => Check.QuickThrowOnFailure(Prop.ForAll(
@@ -37,12 +37,12 @@ public sealed class KeyspaceTests
         (keys, names, isPrefix) =>
         {
             var range = Keyspace.Named(names.Item1).Range(keys.Item1, null, isPrefix, !isPrefix);
-            var holds = IsWithin(Keyspace.Named(names.Item2).Stored(keys.Item2), range);
-            var belongs = names.Item1 == names.Item2
+            var isInRange = IsWithin(Keyspace.Named(names.Item2).ToStoredKey(keys.Item2), range);
+            var shouldBeInRange = names.Item1 == names.Item2
                 && (isPrefix
                     ? keys.Item2.StartsWith(keys.Item1, StringComparison.Ordinal)
                     : Compare(Utf8(keys.Item2), Utf8(keys.Item1)) >= 0);
-            return keys.Item2.Length == 0 || holds == belongs;
+            return keys.Item2.Length == 0 || isInRange == shouldBeInRange;
         }));
 
     [Theory]

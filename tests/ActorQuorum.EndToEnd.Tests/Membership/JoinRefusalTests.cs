@@ -17,15 +17,15 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     [Fact]
     public async Task Joining_through_an_unreachable_endpoint_fails()
     {
-        var newcomer = Cluster.Newcomer();
-        await RefusedAsync(newcomer, newcomer.ClientAddress, 3, $"n2 cannot join: no quorum: {newcomer.ClientAddress}");
+        var newcomer = Cluster.CreateNewcomer();
+        await AssertJoinFailsAsync(newcomer, newcomer.ClientAddress, 3, $"n2 cannot join: no quorum: {newcomer.ClientAddress}");
     }
 
     [Fact]
     public async Task A_node_that_was_not_added_cannot_join()
     {
-        var newcomer = Cluster.Newcomer();
-        await RefusedAsync(
+        var newcomer = Cluster.CreateNewcomer();
+        await AssertJoinFailsAsync(
             newcomer, Founder.ClientAddress, 1,
             $"n2 ({newcomer.PeerAddress}) is not a member of this cluster yet (members n1). Add it first: "
             + $"aq member add n2={newcomer.PeerAddress},{newcomer.ClientAddress}");
@@ -34,16 +34,16 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     [Fact]
     public async Task A_node_cannot_join_a_cluster_with_a_different_name()
     {
-        var newcomer = Cluster.Newcomer("another");
-        await RefusedAsync(newcomer, Founder.ClientAddress, 1, "does not have the configured name \"another\"");
+        var newcomer = Cluster.CreateNewcomer("another");
+        await AssertJoinFailsAsync(newcomer, Founder.ClientAddress, 1, "does not have the configured name \"another\"");
     }
 
     [Fact]
     public async Task A_founder_cannot_join_another_cluster()
     {
         await Founder.KillAsync();
-        var stranger = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", Founder.ClientAddress);
-        stranger.ExitCode.ShouldBe(3, "the only running node has stopped");
+        var selfJoin = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", Founder.ClientAddress);
+        selfJoin.ExitCode.ShouldBe(3, "the only running node has stopped");
 
         await using var other = new RealCluster(1);
         await other.StartAsync();
@@ -61,17 +61,17 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     [InlineData("http://127.0.0.1:1/path")]
     public async Task An_invalid_join_address_is_rejected(string word)
     {
-        var newcomer = Cluster.Newcomer();
+        var newcomer = Cluster.CreateNewcomer();
         var refused = await CliProcess.RunAsync("run", "-c", newcomer.ConfigFile, "--join", word);
         refused.ExitCode.ShouldBe(2);
         refused.Errors.ShouldContain($"'{word}' is not host:port");
     }
 
-    private static async Task RefusedAsync(RealNode newcomer, string endpoint, int exitCode, string because)
+    private static async Task AssertJoinFailsAsync(RealNode newcomer, string endpoint, int exitCode, string expectedError)
     {
         var refused = await CliProcess.RunAsync("run", "-c", newcomer.ConfigFile, "--join", endpoint);
         refused.ExitCode.ShouldBe(exitCode, refused.ToString());
-        refused.Errors.ShouldContain(because);
+        refused.Errors.ShouldContain(expectedError);
         refused.Errors.Split('\n').Length.ShouldBe(1, refused.Errors);
         Directory.Exists(newcomer.DataDirectory).ShouldBeFalse();
     }

@@ -25,17 +25,17 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "RN-6")]
     public async Task Three_nodes_become_five_and_work_without_two_of_the_founders()
     {
-        await FoundAsync(3);
+        await StartClusterAsync(3);
         await Cluster.Nodes[0].PutAsync("before", "1");
-        RealNode[] newcomers = [Cluster.Newcomer(), Cluster.Newcomer()];
+        RealNode[] newcomers = [Cluster.CreateNewcomer(), Cluster.CreateNewcomer()];
 
-        var added = await MemberAsync(0, ["add", .. newcomers.Select(Named)]);
+        var added = await MemberAsync(0, ["add", .. newcomers.Select(ToMemberArgument)]);
         added.Output.Split('\n').Length.ShouldBe(2);
         added.Output.ShouldContain(" added to cluster ");
         (await VotersAsync()).ShouldBe(["n1", "n2", "n3"]);
 
         foreach (var newcomer in newcomers) newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await VotersBecomeAsync("n1", "n2", "n3", "n4", "n5");
+        await WaitForVotersAsync("n1", "n2", "n3", "n4", "n5");
         await Cluster.Nodes[1].KillAsync();
         await Cluster.Nodes[2].KillAsync();
         await Cluster.LeaderAsync();
@@ -47,45 +47,45 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "RN-6")]
     public async Task A_node_that_joined_can_restart_without_join()
     {
-        await FoundAsync(1);
+        await StartClusterAsync(1);
         var newcomer = await JoinAsync();
         await newcomer.KillAsync();
 
         newcomer.Start();
-        await ServesAsync(newcomer);
+        await WaitForReadAsync(newcomer);
         await newcomer.KillAsync();
 
         // A supervisor can use --join at each start, even if the endpoint is down.
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await ServesAsync(newcomer);
+        await WaitForReadAsync(newcomer);
         await newcomer.KillAsync();
         newcomer.Start("--join", newcomer.ClientAddress);
-        await ServesAsync(newcomer);
+        await WaitForReadAsync(newcomer);
     }
 
     [Fact]
     public async Task An_added_node_that_never_starts_can_be_removed()
     {
-        await FoundAsync(3);
-        var absent = Cluster.Newcomer();
-        await DoneAsync(0, "add", Named(absent));
+        await StartClusterAsync(3);
+        var absent = Cluster.CreateNewcomer();
+        await AssertSucceedsAsync(0, "add", ToMemberArgument(absent));
 
         await Cluster.Nodes[1].PutAsync("meanwhile", "1");
         (await Cluster.Nodes[2].GetAsync("meanwhile")).ShouldBe("1");
-        await DoneAsync(2, "remove", "n4");
-        await NamesBecomeAsync(0, "n1", "n2", "n3");
+        await AssertSucceedsAsync(2, "remove", "n4");
+        await WaitForMembersAsync(0, "n1", "n2", "n3");
     }
 
     [Fact]
     public async Task A_removed_leader_transfers_its_leadership()
     {
-        await FoundAsync(3);
+        await StartClusterAsync(3);
         var leader = await Cluster.LeaderAsync();
         var other = Cluster.Nodes.First(node => node != leader);
 
-        await DoneAsync(Index(other), "remove", leader.Name);
+        await AssertSucceedsAsync(Index(other), "remove", leader.Name);
 
-        await NamesBecomeAsync(Index(other), [.. Cluster.Nodes.Where(node => node != leader).Select(node => node.Name)]);
+        await WaitForMembersAsync(Index(other), [.. Cluster.Nodes.Where(node => node != leader).Select(node => node.Name)]);
         await other.PutAsync("after", "1");
         await leader.KillAsync();
         await other.PutAsync("without", "2");
@@ -95,53 +95,53 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "CO-6")]
     public async Task A_client_skips_a_removed_member()
     {
-        await FoundAsync(3);
+        await StartClusterAsync(3);
         var leader = await Cluster.LeaderAsync();
         var other = Cluster.Nodes.First(node => node != leader);
-        await DoneAsync(Index(other), "remove", leader.Name);
+        await AssertSucceedsAsync(Index(other), "remove", leader.Name);
         await Eventually.HoldsAsync(
             "the node knows that it was removed",
             async () => await CliProcess.RunAsync(["put", "alone", "1", "--endpoints", leader.ClientAddress, "--timeout", "1s"])
                 is { ExitCode: 3 } refused && refused.Errors.Contains("this node is not part of a cluster", StringComparison.Ordinal),
             Cluster.Describe);
-        await leader.Process!.PrintsAsync("was removed from the cluster.");
+        await leader.Process!.WaitForOutputAsync("was removed from the cluster.");
 
         var endpoints = $"{leader.ClientAddress},{other.ClientAddress}";
         (await CliProcess.RunAsync(["put", "next", "1", "--endpoints", endpoints])).ExitCode.ShouldBe(0);
-        (await CliProcess.RunAsync(["member", "add", Named(leader), "--endpoints", endpoints])).ExitCode.ShouldBe(0);
+        (await CliProcess.RunAsync(["member", "add", ToMemberArgument(leader), "--endpoints", endpoints])).ExitCode.ShouldBe(0);
     }
 
     [Fact]
     public async Task A_removed_member_can_be_added_again_with_its_old_data_directory()
     {
-        await FoundAsync(3);
+        await StartClusterAsync(3);
         var leader = await Cluster.LeaderAsync();
-        var gone = Cluster.Nodes.First(node => node != leader);
-        await DoneAsync(Index(leader), "remove", gone.Name);
-        await gone.KillAsync();
+        var removedNode = Cluster.Nodes.First(node => node != leader);
+        await AssertSucceedsAsync(Index(leader), "remove", removedNode.Name);
+        await removedNode.KillAsync();
         await leader.PutAsync("meanwhile", "1");
 
-        await DoneAsync(Index(leader), "add", Named(gone));
-        gone.Start();
+        await AssertSucceedsAsync(Index(leader), "add", ToMemberArgument(removedNode));
+        removedNode.Start();
 
         await Eventually.HoldsAsync(
             "the node is a voter again",
             async () => (await MembersAsync(Index(leader))).Count(member => member.GetProperty("voter").GetBoolean()) == 3,
             Cluster.Describe);
-        await ServesAsync(gone);
-        (await gone.GetAsync("meanwhile")).ShouldBe("1");
+        await WaitForReadAsync(removedNode);
+        (await removedNode.GetAsync("meanwhile")).ShouldBe("1");
     }
 
     [Fact]
     public async Task A_learner_follows_without_a_vote_until_it_is_promoted()
     {
-        await FoundAsync(1);
-        var newcomer = Cluster.Newcomer();
-        await DoneAsync(0, "add", Named(newcomer), "--learner");
+        await StartClusterAsync(1);
+        var newcomer = Cluster.CreateNewcomer();
+        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer), "--learner");
         await RefusedAsync(["promote", "n2"], "etcdserver: can only promote a learner member which is in sync with leader");
 
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await newcomer.Process!.PrintsAsync("n2 follows n1");
+        await newcomer.Process!.WaitForOutputAsync("n2 follows n1");
         await Eventually.HoldsAsync(
             "the learner has the new key", async () => await newcomer.GetAsync("founded", serializable: true) == "yes");
         (await VotersAsync()).ShouldBe(["n1"]);
@@ -154,12 +154,12 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Invalid_changes_return_the_same_errors_as_etcd()
     {
-        await FoundAsync(1);
-        var newcomer = Cluster.Newcomer();
-        await DoneAsync(0, "add", Named(newcomer), "--learner");
+        await StartClusterAsync(1);
+        var newcomer = Cluster.CreateNewcomer();
+        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer), "--learner");
         var before = await NamesAsync();
 
-        await RefusedAsync(["add", Named(newcomer)], "etcdserver: Peer URLs already exists");
+        await RefusedAsync(["add", ToMemberArgument(newcomer)], "etcdserver: Peer URLs already exists");
         await RefusedAsync(["add", $"other={newcomer.PeerAddress}"], "etcdserver: Peer URLs already exists");
         await RefusedAsync(["add", "n2=127.0.0.1:1"], "etcdserver: Peer URLs already exists");
         await RefusedAsync(["remove", "n9"], "there is no member 'n9'; the members are n1, n2.");
@@ -177,12 +177,12 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_member_can_change_its_address()
     {
-        await FoundAsync(3);
+        await StartClusterAsync(3);
         var moved = Cluster.Nodes[2];
         await moved.KillAsync();
         await Cluster.LeaderAsync();
-        var elsewhere = Cluster.Newcomer();
-        await DoneAsync(0, "update", "n3", "--peer", elsewhere.PeerAddress, "--client", elsewhere.ClientAddress);
+        var elsewhere = Cluster.CreateNewcomer();
+        await AssertSucceedsAsync(0, "update", "n3", "--peer", elsewhere.PeerAddress, "--client", elsewhere.ClientAddress);
 
         var file = Path.Combine(Cluster.Folder, "moved.conf");
         await File.WriteAllTextAsync(
@@ -190,24 +190,24 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
             RealCluster.NodeConfig("n3", moved.DataDirectory)
             + $"actorquorum.cluster.members.n3 {{ peer = \"{elsewhere.PeerAddress}\", client = \"{elsewhere.ClientAddress}\" }}\n");
         await using var process = CliProcess.Start("run", "-c", file);
-        await process.PrintsAsync("n3 follows");
+        await process.WaitForOutputAsync("n3 follows");
     }
 
     [SkippableFact]
     public async Task Etcdctl_changes_members_too()
     {
         Skip.If(Etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
-        await FoundAsync(1);
-        var newcomer = Cluster.Newcomer();
+        await StartClusterAsync(1);
+        var newcomer = Cluster.CreateNewcomer();
         (await EtcdctlAsync("member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}", "--learner")).Output
             .ShouldMatch("^Member +[0-9a-f]+ added to cluster ");
         var line = (await EtcdctlAsync("member", "list")).Output.Split('\n')
             .Single(text => text.Contains("unstarted", StringComparison.Ordinal));
         line.ShouldEndWith($", unstarted, , http://{newcomer.PeerAddress}, , true");
         var id = line.Split(',')[0];
-        (await EtcdctlEndsAsync(1, "member", "promote", id)).Errors
+        (await RunEtcdctlAsync(1, "member", "promote", id)).Errors
             .ShouldContain("can only promote a learner member which is in sync with leader");
-        (await EtcdctlEndsAsync(1, "member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}")).Errors
+        (await RunEtcdctlAsync(1, "member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}")).Errors
             .ShouldContain("etcdserver: Peer URLs already exists");
 
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
@@ -217,11 +217,11 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
                 $"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, true", StringComparison.Ordinal),
             Cluster.Describe);
         await Eventually.HoldsAsync(
-            "n2 is promoted", async () => (await EtcdctlEndsAsync(null, "member", "promote", id)).ExitCode == 0, Cluster.Describe);
+            "n2 is promoted", async () => (await RunEtcdctlAsync(null, "member", "promote", id)).ExitCode == 0, Cluster.Describe);
         (await EtcdctlAsync("member", "list")).Output
             .ShouldContain($"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, false");
 
-        (await EtcdctlEndsAsync(1, "member", "remove", "1234")).Errors.ShouldContain("etcdserver: member not found");
+        (await RunEtcdctlAsync(1, "member", "remove", "1234")).Errors.ShouldContain("etcdserver: member not found");
         (await EtcdctlAsync("member", "remove", id)).Output.ShouldMatch("^Member +[0-9a-f]+ removed from cluster ");
         (await EtcdctlAsync("member", "list")).Output.Split('\n').Length.ShouldBe(1);
         await Cluster.Nodes[0].PutAsync("after", "1");
@@ -229,9 +229,9 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
 
     private static string? Etcdctl { get; } = CliProcess.Find("etcdctl");
 
-    private static string Named(RealNode node) => $"{node.Name}={node.PeerAddress},{node.ClientAddress}";
+    private static string ToMemberArgument(RealNode node) => $"{node.Name}={node.PeerAddress},{node.ClientAddress}";
 
-    private async Task FoundAsync(int nodes)
+    private async Task StartClusterAsync(int nodes)
     {
         _cluster = new RealCluster(nodes);
         await Cluster.StartAsync();
@@ -240,26 +240,26 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<RealNode> JoinAsync()
     {
-        var newcomer = Cluster.Newcomer();
-        await DoneAsync(0, "add", Named(newcomer));
+        var newcomer = Cluster.CreateNewcomer();
+        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer));
         newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await VotersBecomeAsync([.. Cluster.Nodes.Select(node => node.Name)]);
+        await WaitForVotersAsync([.. Cluster.Nodes.Select(node => node.Name)]);
         return newcomer;
     }
 
     private int Index(RealNode node) => Cluster.Nodes.ToList().IndexOf(node);
 
-    private Task<CliProcess> MemberAsync(int asked, params IEnumerable<string> words) =>
-        CliProcess.RunAsync(["member", .. words, "--endpoints", Cluster.Nodes[asked].ClientAddress]);
+    private Task<CliProcess> MemberAsync(int nodeIndex, params IEnumerable<string> words) =>
+        CliProcess.RunAsync(["member", .. words, "--endpoints", Cluster.Nodes[nodeIndex].ClientAddress]);
 
-    private async Task DoneAsync(int asked, params IEnumerable<string> words)
+    private async Task AssertSucceedsAsync(int nodeIndex, params IEnumerable<string> words)
     {
-        var ended = await MemberAsync(asked, words);
-        ended.ExitCode.ShouldBe(0, $"{ended}\n{Cluster.Describe()}");
+        var result = await MemberAsync(nodeIndex, words);
+        result.ExitCode.ShouldBe(0, $"{result}\n{Cluster.Describe()}");
     }
 
     /// <summary>Waits until a linearizable read succeeds. With two members, that requires both to be up.</summary>
-    private Task ServesAsync(RealNode node) => Eventually.HoldsAsync(
+    private Task WaitForReadAsync(RealNode node) => Eventually.HoldsAsync(
         $"{node.Name} serves",
         async () =>
         {
@@ -274,25 +274,25 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
         },
         Cluster.Describe);
 
-    private async Task RefusedAsync(string[] words, string because)
+    private async Task RefusedAsync(string[] words, string expectedError)
     {
         var refused = await MemberAsync(0, words);
         refused.ExitCode.ShouldBe(1, refused.ToString());
-        refused.Errors.ShouldContain(because);
+        refused.Errors.ShouldContain(expectedError);
     }
 
-    private async Task<JsonElement[]> MembersAsync(int asked)
+    private async Task<JsonElement[]> MembersAsync(int nodeIndex)
     {
-        var listed = await MemberAsync(asked, "list", "-o", "json");
-        return listed.ExitCode == 0 ? [.. JsonDocument.Parse(listed.Output).RootElement.EnumerateArray()] : [];
+        var result = await MemberAsync(nodeIndex, "list", "-o", "json");
+        return result.ExitCode == 0 ? [.. JsonDocument.Parse(result.Output).RootElement.EnumerateArray()] : [];
     }
 
-    private async Task<string[]> NamesAsync(int asked = 0) =>
-        [.. (await MembersAsync(asked)).Select(member => member.GetProperty("name").GetString()!)];
+    private async Task<string[]> NamesAsync(int nodeIndex = 0) =>
+        [.. (await MembersAsync(nodeIndex)).Select(member => member.GetProperty("name").GetString()!)];
 
     /// <summary>Polls, because a node may apply a change slightly later than the node that handled the request.</summary>
-    private Task NamesBecomeAsync(int asked, params string[] names) => Eventually.HoldsAsync(
-        $"the members are {string.Join(", ", names)}", async () => (await NamesAsync(asked)).SequenceEqual(names), Cluster.Describe);
+    private Task WaitForMembersAsync(int nodeIndex, params string[] names) => Eventually.HoldsAsync(
+        $"the members are {string.Join(", ", names)}", async () => (await NamesAsync(nodeIndex)).SequenceEqual(names), Cluster.Describe);
 
     private async Task<string[]> VotersAsync() =>
     [
@@ -300,16 +300,16 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
             .Select(member => member.GetProperty("name").GetString()!),
     ];
 
-    private Task VotersBecomeAsync(params string[] names) => Eventually.HoldsAsync(
+    private Task WaitForVotersAsync(params string[] names) => Eventually.HoldsAsync(
         $"the voters are {string.Join(", ", names)}", async () => (await VotersAsync()).SequenceEqual(names), Cluster.Describe);
 
-    private Task<CliProcess> EtcdctlAsync(params string[] words) => EtcdctlEndsAsync(0, words);
+    private Task<CliProcess> EtcdctlAsync(params string[] words) => RunEtcdctlAsync(0, words);
 
-    private async Task<CliProcess> EtcdctlEndsAsync(int? exitCode, params string[] words)
+    private async Task<CliProcess> RunEtcdctlAsync(int? exitCode, params string[] words)
     {
-        var ended = await CliProcess.RunAsync(
+        var result = await CliProcess.RunAsync(
             CliProcess.StartProgram(Etcdctl!, [$"--endpoints={Cluster.Nodes[0].ClientAddress}", .. words]));
-        if (exitCode is { } expected) ended.ExitCode.ShouldBe(expected, ended.ToString());
-        return ended;
+        if (exitCode is { } expected) result.ExitCode.ShouldBe(expected, result.ToString());
+        return result;
     }
 }

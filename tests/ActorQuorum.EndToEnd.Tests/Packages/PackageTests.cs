@@ -28,7 +28,7 @@ public sealed class PackageTests : IDisposable
             <configuration>
               <packageSources><add key="folder" value="{feed}" /></packageSources>
               <config><add key="globalPackagesFolder" value="{In("packages")}" /></config>
-              <fallbackPackageFolders><add key="usual" value="{UsualPackages()}" /></fallbackPackageFolders>
+              <fallbackPackageFolders><add key="usual" value="{GetGlobalPackagesFolder()}" /></fallbackPackageFolders>
             </configuration>
             """);
         await DotnetAsync("new", "console", "-o", shop, "--no-restore");
@@ -43,7 +43,7 @@ public sealed class PackageTests : IDisposable
 
     private static string In(string folder, string name) => Path.Combine(folder, name);
 
-    private static string UsualPackages() => Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+    private static string GetGlobalPackagesFolder() => Environment.GetEnvironmentVariable("NUGET_PACKAGES")
         ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
     private string In(string name) => Path.Combine(_folder.FullName, name);
@@ -53,7 +53,7 @@ public sealed class PackageTests : IDisposable
     {
         await using var process = CliProcess.StartProgram(
             "env", ["-C", _folder.FullName, "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false", "dotnet", .. arguments]);
-        (await process.ExitAsync(s_timeout)).ShouldBe(0, process.ToString());
+        (await process.WaitForExitAsync(s_timeout)).ShouldBe(0, process.ToString());
         return process.Output.Trim();
     }
 }

@@ -35,17 +35,17 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     /// <summary>Waits until a leader accepts writes.</summary>
     /// <param name="except">A node that was killed. Patroni lists it as the leader until its lease expires.</param>
-    public Task<DatabaseNode> LeaderAsync(DatabaseNode? except = null) => Eventually.GivesAsync(
+    public Task<DatabaseNode> LeaderAsync(DatabaseNode? except = null) => Eventually.GetAsync(
         "PostgreSQL has a leader",
         async () => await MembersAsync() is { } members
-            && members.SingleOrDefault(member => member.Leads && member.Name != except?.Name) is { } leader
+            && members.SingleOrDefault(member => member.IsLeader && member.Name != except?.Name) is { } leader
             ? Nodes.Single(node => node.Name == leader.Name)
             : null,
         ToString,
         Timeout);
 
     /// <summary>Waits until one server is the leader and the others replicate from it, one of them synchronously.</summary>
-    public Task CompleteAsync() => Eventually.HoldsAsync("all PostgreSQL servers replicate", async () =>
+    public Task WaitForReplicationAsync() => Eventually.HoldsAsync("all PostgreSQL servers replicate", async () =>
         await MembersAsync() is { } members
             && members.Length == Nodes.Count
             && members.All(member => member.State == "running" && member.Timeline == members[0].Timeline)
@@ -80,6 +80,6 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     private sealed record Member(string Name, string Role, string State, int? Timeline)
     {
-        public bool Leads => Role == "leader" && State == "running";
+        public bool IsLeader => Role == "leader" && State == "running";
     }
 }

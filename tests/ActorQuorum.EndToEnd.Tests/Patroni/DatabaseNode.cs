@@ -74,7 +74,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
         if (PostgresId() is { } postgres) Signals.Send(postgres, Signals.Kill);
 
         // PostgreSQL writes to Patroni's output, so this waits for both.
-        return _patroni.ExitAsync();
+        return _patroni.WaitForExitAsync();
     }
 
     public override string ToString() => $"--- {name}: {_patroni}";
@@ -86,7 +86,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
         Signals.Send(_patroni!.Id, Signals.Terminate);
         try
         {
-            await _patroni.ExitAsync(StopTimeout);
+            await _patroni.WaitForExitAsync(StopTimeout);
         }
         catch (TimeoutException)
         {

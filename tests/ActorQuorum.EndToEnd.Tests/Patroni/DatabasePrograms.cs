@@ -8,7 +8,7 @@ namespace ActorQuorum.EndToEnd.Tests.Patroni;
 /// </summary>
 internal static class DatabasePrograms
 {
-    public const string Missing =
+    public const string SkipReason =
         "Patroni with PostgreSQL (Debian: patroni, postgresql) is not installed: there is no database to fail over.";
 
     private const string Patroni = "/usr/bin/patroni";

@@ -37,7 +37,7 @@ internal sealed class NumberedRows : IAsyncDisposable
         Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => Task.Run(() => InsertAllAsync(stop), CancellationToken.None)));
 
     /// <summary>The acknowledged numbers that the leader does not have.</summary>
-    public async Task<IReadOnlyList<int>> LostAsync()
+    public async Task<IReadOnlyList<int>> FindLostAsync()
     {
         var stored = new HashSet<int>();
         await using var select = _leader.CreateCommand("SELECT number FROM numbers");

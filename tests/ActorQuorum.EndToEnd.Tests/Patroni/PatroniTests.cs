@@ -11,59 +11,59 @@ public sealed class PatroniTests(ITestOutputHelper output)
     [SkippableFact]
     public async Task No_acknowledged_row_is_lost_when_leaders_are_killed()
     {
-        Skip.IfNot(DatabasePrograms.AreInstalled, DatabasePrograms.Missing);
+        Skip.IfNot(DatabasePrograms.AreInstalled, DatabasePrograms.SkipReason);
         await using var quorum = new RealCluster(3);
         await quorum.StartAsync();
         await using var databases = new DatabaseCluster(quorum.Endpoints);
         await databases.StartAsync();
         var first = await databases.LeaderAsync();
-        await databases.CompleteAsync();
-        Tell($"{first.Name} leads PostgreSQL");
+        await databases.WaitForReplicationAsync();
+        Log($"{first.Name} leads PostgreSQL");
 
         await using var rows = new NumberedRows(databases);
         await rows.CreateTableAsync();
         using var stop = new CancellationTokenSource();
         var inserting = rows.InsertAsync(stop.Token);
-        await ProgressAsync(rows, databases);
+        await WaitForProgressAsync(rows, databases);
 
         await first.KillAsync();
-        Tell($"killed {first.Name}, PostgreSQL's leader", rows);
+        Log($"killed {first.Name}, PostgreSQL's leader", rows);
         var second = await databases.LeaderAsync(except: first);
-        await ProgressAsync(rows, databases);
-        Tell($"{second.Name} leads PostgreSQL", rows);
+        await WaitForProgressAsync(rows, databases);
+        Log($"{second.Name} leads PostgreSQL", rows);
         first.Start();
-        await databases.CompleteAsync();
-        Tell($"{first.Name} replicates again");
+        await databases.WaitForReplicationAsync();
+        Log($"{first.Name} replicates again");
 
         var quorumLeader = await quorum.LeaderAsync();
         await quorumLeader.KillAsync();
-        Tell($"killed {quorumLeader.Name}, the quorum's leader", rows);
+        Log($"killed {quorumLeader.Name}, the quorum's leader", rows);
         var nextQuorumLeader = await quorum.LeaderAsync();
-        await ProgressAsync(rows, databases);
-        Tell($"{nextQuorumLeader.Name} leads the quorum", rows);
+        await WaitForProgressAsync(rows, databases);
+        Log($"{nextQuorumLeader.Name} leads the quorum", rows);
         (await databases.LeaderAsync()).ShouldBe(second, "a new leader of the quorum does not change the leader of PostgreSQL");
         quorumLeader.Start();
-        await databases.CompleteAsync();
+        await databases.WaitForReplicationAsync();
 
         // Kill both leaders at once. The next leader of the quorum then expires the lease of PostgreSQL's leader.
         await Task.WhenAll(nextQuorumLeader.KillAsync(), second.KillAsync());
-        Tell($"killed {nextQuorumLeader.Name} and {second.Name}, both leaders", rows);
+        Log($"killed {nextQuorumLeader.Name} and {second.Name}, both leaders", rows);
         var third = await databases.LeaderAsync(except: second);
-        await ProgressAsync(rows, databases);
-        Tell($"{third.Name} leads PostgreSQL", rows);
+        await WaitForProgressAsync(rows, databases);
+        Log($"{third.Name} leads PostgreSQL", rows);
 
         await stop.CancelAsync();
         await inserting;
-        (await rows.LostAsync()).ShouldBeEmpty($"{rows}\n{databases}\n{quorum.Describe()}");
-        Tell("no row is lost", rows);
+        (await rows.FindLostAsync()).ShouldBeEmpty($"{rows}\n{databases}\n{quorum.Describe()}");
+        Log("no row is lost", rows);
     }
 
-    private static Task ProgressAsync(NumberedRows rows, DatabaseCluster databases)
+    private static Task WaitForProgressAsync(NumberedRows rows, DatabaseCluster databases)
     {
         var before = rows.Acknowledged;
         return Eventually.HoldsAsync("rows are inserted", () => rows.Acknowledged >= before + Rows, () => $"{rows}\n{databases}");
     }
 
-    private void Tell(string what, NumberedRows? rows = null) =>
+    private void Log(string what, NumberedRows? rows = null) =>
         output.WriteLine($"{DateTime.Now:HH:mm:ss.fff} {what}{(rows is null ? "" : $" ({rows.Acknowledged} rows acknowledged)")}");
 }

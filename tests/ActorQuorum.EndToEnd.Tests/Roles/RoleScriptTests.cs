@@ -20,13 +20,13 @@ public sealed class RoleScriptTests
             Settings(scripts.Write("up", Variables, "echo taken"), scripts.Write("down", Variables, "sleep 1; echo given up")));
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
-        await node.Process!.PrintsAsync("on-leader ended with exit code 0");
+        await node.Process!.WaitForOutputAsync("on-leader ended with exit code 0");
 
         if (how == "q") node.Process!.Type("q");
         else Signals.Send(node.Process!.Id, Signals.Terminate);
 
-        (await node.Process!.ExitAsync()).ShouldBe(0);
-        scripts.Noted().ShouldBe(["up e2e n1 leader n1 1", "down e2e n1 follower  1"]);
+        (await node.Process!.WaitForExitAsync()).ShouldBe(0);
+        scripts.ReadLog().ShouldBe(["up e2e n1 leader n1 1", "down e2e n1 follower  1"]);
         node.Process.Output.ShouldContain("INF n1 on-leader: taken");
         node.Process.Output.ShouldContain("INF n1 on-follower: given up", customMessage: "the process waits for the script");
     }
@@ -39,18 +39,18 @@ public sealed class RoleScriptTests
             3, RealCluster.SteadyLeader + Settings(scripts.Write("up", "$ACTORQUORUM_NODE"), scripts.Write("down", "$ACTORQUORUM_NODE")));
         await cluster.StartAsync();
         var first = await cluster.LeaderAsync();
-        await scripts.NotesAsync($"up {first.Name}");
+        await scripts.WaitForLineAsync($"up {first.Name}");
 
         await first.KillAsync();
 
         var second = await cluster.LeaderAsync();
-        await scripts.NotesAsync($"up {second.Name}");
+        await scripts.WaitForLineAsync($"up {second.Name}");
         var third = cluster.Running.Single(node => node != second);
-        await scripts.NotesAsync($"down {third.Name}");
-        scripts.Noted().Count(line => line == $"down {third.Name}").ShouldBe(1, "a follower runs nothing when its leader changes");
+        await scripts.WaitForLineAsync($"down {third.Name}");
+        scripts.ReadLog().Count(line => line == $"down {third.Name}").ShouldBe(1, "a follower runs nothing when its leader changes");
         first.Start();
-        await scripts.NotesAsync($"down {first.Name}");
-        await first.Process!.PrintsAsync("runs on-follower");
+        await scripts.WaitForLineAsync($"down {first.Name}");
+        await first.Process!.WaitForOutputAsync("runs on-follower");
     }
 
     [SkippableFact]
@@ -63,7 +63,7 @@ public sealed class RoleScriptTests
             + "\nactorquorum.storage { segment-size = 64KiB, reserve = 0B }");
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
-        await scripts.NotesAsync("up of a leader");
+        await scripts.WaitForLineAsync("up of a leader");
         Directory.Move(Path.Combine(node.DataDirectory, "log"), Path.Combine(node.DataDirectory, "aside"));
 
         await Should.ThrowAsync<CallFailedException>(async () =>
@@ -71,8 +71,8 @@ public sealed class RoleScriptTests
             for (var i = 0; i < 2; i++) await node.PutAsync($"large-{i}", new string('x', 100_000));
         });
 
-        (await node.Process!.ExitAsync()).ShouldBe(1, node.Process.ToString());
-        scripts.Noted()[^1].ShouldBe("down of a follower");
+        (await node.Process!.WaitForExitAsync()).ShouldBe(1, node.Process.ToString());
+        scripts.ReadLog()[^1].ShouldBe("down of a follower");
     }
 
     [SkippableFact]
@@ -82,13 +82,13 @@ public sealed class RoleScriptTests
         await using var cluster = new RealCluster(1, Settings(scripts.Write("up", "begins", "exec sleep 300"), null));
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
-        await scripts.NotesAsync("up begins");
+        await scripts.WaitForLineAsync("up begins");
         Signals.Send(node.Process!.Id, Signals.Interrupt);
-        await node.Process.PrintsAsync("waiting for a role script");
+        await node.Process.WaitForOutputAsync("waiting for a role script");
 
         Signals.Send(node.Process.Id, Signals.Interrupt);
 
-        (await node.Process.ExitAsync()).ShouldBe(0);
+        (await node.Process.WaitForExitAsync()).ShouldBe(0);
         node.Process.Output.ShouldContain("asked to stop again");
     }
 

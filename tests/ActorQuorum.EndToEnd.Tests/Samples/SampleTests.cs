@@ -24,7 +24,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     public async Task Three_nodes_in_one_process()
     {
         var sample = Start("ThreeNodesInOneProcess");
-        (await sample.ExitAsync()).ShouldBe(0, sample.ToString());
+        (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());
         var lines = sample.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         lines.Length.ShouldBe(4, sample.ToString());
         lines[..3].ShouldBe(["n1 reads hello", "n2 reads hello", "n3 reads hello"]);
@@ -37,19 +37,19 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     {
         var file = ClusterFile(3);
         CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Start("ReplicatedCounter", file, $"n{i}"))];
-        foreach (var counter in counters) await counter.PrintsAsync("Type numbers");
+        foreach (var counter in counters) await counter.WaitForOutputAsync("Type numbers");
         foreach (var (counter, sum) in counters.Zip([5, 10, 15]))
         {
             counter.Type("5");
-            await counter.PrintsAsync($"the sum is {sum}");
+            await counter.WaitForOutputAsync($"the sum is {sum}");
         }
 
         counters[1].Type("five");
-        await counters[1].PrintsAsync("ProcessorFailed: actorquorum: the processor 'add' refused: 'five' is not a number");
+        await counters[1].WaitForOutputAsync("ProcessorFailed: actorquorum: the processor 'add' refused: 'five' is not a number");
         counters[2].Type("-15");
-        await counters[2].PrintsAsync("the sum is 0");
+        await counters[2].WaitForOutputAsync("the sum is 0");
         foreach (var counter in counters) counter.CloseInput();
-        foreach (var counter in counters) (await counter.ExitAsync()).ShouldBe(0, counter.ToString());
+        foreach (var counter in counters) (await counter.WaitForExitAsync()).ShouldBe(0, counter.ToString());
     }
 
     [Fact]
@@ -76,14 +76,14 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         await using var cluster = new RealCluster(1);
         await cluster.StartAsync();
         var first = Start("FencedLock", cluster.Endpoints);
-        await first.PrintsAsync("writing with token");
+        await first.WaitForOutputAsync("writing with token");
         var second = Start("FencedLock", cluster.Endpoints);
         Signals.Send(first.Id, Signals.Stop);
-        await second.PrintsAsync("writing with token");
+        await second.WaitForOutputAsync("writing with token");
 
         Signals.Send(first.Id, Signals.Continue);
 
-        (await first.ExitAsync()).ShouldBe(0, first.ToString());
+        (await first.WaitForExitAsync()).ShouldBe(0, first.ToString());
         first.Output.ShouldContain("was refused: there is a newer holder");
         second.HasExited.ShouldBeFalse();
     }
@@ -105,7 +105,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         CliProcess[] nodes = [.. Enumerable.Range(1, 3).Select(i => Start(
             program, $"--cluster={file}", $"--actorquorum:node:name=n{i}", $"--actorquorum:node:data-dir={InFolder($"n{i}")}",
             $"--akka-ports={ports}"))];
-        foreach (var node in nodes) await node.PrintsAsync("sees 3 members");
+        foreach (var node in nodes) await node.WaitForOutputAsync("sees 3 members");
         await Eventually.HoldsAsync("billing runs", () => nodes.Any(IsBilling), () => string.Join('\n', nodes.AsEnumerable()));
         var first = nodes.Single(IsBilling);
         CliProcess[] others = [.. nodes.Where(node => node != first)];
@@ -114,7 +114,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         Signals.Send(first.Id, Signals.Stop);
         await Eventually.HoldsAsync(
             "billing runs on another node", () => others.Count(IsBilling) == 1, () => string.Join('\n', nodes.AsEnumerable()));
-        foreach (var node in others) await node.PrintsAsync("sees 2 members");
+        foreach (var node in others) await node.WaitForOutputAsync("sees 2 members");
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         readme[readme.IndexOf("```csharp", StringComparison.Ordinal)..].ShouldStartWith($"```csharp\n{code}```");
 
         var sample = Start("QuickStart");
-        (await sample.ExitAsync()).ShouldBe(0, sample.ToString());
+        (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());
         sample.Output.Trim().ShouldBe("hello, from the Leader n1");
     }
 

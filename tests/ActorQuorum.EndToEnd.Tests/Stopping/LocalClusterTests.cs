@@ -18,8 +18,8 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         // The nodes of a killed cluster take a moment to exit, and a failed test may have left nodes running.
         if (OperatingSystem.IsLinux())
         {
-            foreach (var left in RunningProcesses.Naming(_folder.Path)) Signals.Send(left, Signals.Kill);
-            await Eventually.HoldsAsync("no process uses the folder", () => RunningProcesses.Naming(_folder.Path).Length == 0);
+            foreach (var processId in RunningProcesses.FindByCommandLine(_folder.Path)) Signals.Send(processId, Signals.Kill);
+            await Eventually.HoldsAsync("no process uses the folder", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
         }
 
         _folder.Dispose();
@@ -30,12 +30,12 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The test needs Linux's /proc.");
         await using var cluster = await StartAsync();
-        await Eventually.HoldsAsync("all have started", () => RunningProcesses.Naming(_folder.Path).Length == 4);
+        await Eventually.HoldsAsync("all have started", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 4);
 
         cluster.Kill();
 
-        await cluster.ExitAsync();
-        await Eventually.HoldsAsync("no process is left", () => RunningProcesses.Naming(_folder.Path).Length == 0);
+        await cluster.WaitForExitAsync();
+        await Eventually.HoldsAsync("no process is left", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
     }
 
     [SkippableTheory]
@@ -48,8 +48,8 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
         Signals.Send(cluster.Id, signal);
 
-        (await cluster.ExitAsync()).ShouldBe(0);
-        RunningProcesses.Naming(_folder.Path).ShouldBeEmpty();
+        (await cluster.WaitForExitAsync()).ShouldBe(0);
+        RunningProcesses.FindByCommandLine(_folder.Path).ShouldBeEmpty();
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
         cluster.Type("q");
 
-        (await cluster.ExitAsync()).ShouldBe(0);
+        (await cluster.WaitForExitAsync()).ShouldBe(0);
 
         // On a busy machine, a node may hit its stop timeout instead of stopping cleanly.
         foreach (var name in (string[])["n1", "n2", "n3"])
@@ -74,7 +74,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
 
         (await RequestAsync("kill", "n2")).ExitCode.ShouldBe(0);
 
-        await cluster.PrintsAsync("n2 has exited (killed)");
+        await cluster.WaitForOutputAsync("n2 has exited (killed)");
         (await RequestAsync("kill", "n2")).Errors.ShouldBe("aq: n2 is not running.");
         (await RequestAsync("kill", "n9")).Errors.ShouldBe("aq: the cluster has no node 'n9'. Its nodes are n1, n2, n3.");
         var words = RestartCommand().Match(cluster.Output).Groups[1].Value.Split(' ');
@@ -109,7 +109,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         second.Errors.ShouldContain("--base-port");
         second.Errors.ShouldNotContain("\n");
         if (OperatingSystem.IsLinux())
-            RunningProcesses.Naming(other.Path).ShouldBeEmpty();
+            RunningProcesses.FindByCommandLine(other.Path).ShouldBeEmpty();
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     private async Task<CliProcess> StartAsync()
     {
         var cluster = CliProcess.Start("cluster", "--data-dir", _folder.Path, "--base-port", $"{_basePort}");
-        await cluster.PrintsAsync("→ Leader");
+        await cluster.WaitForOutputAsync("→ Leader");
         return cluster;
     }
 

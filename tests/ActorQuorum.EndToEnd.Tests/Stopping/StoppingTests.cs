@@ -7,7 +7,7 @@ namespace ActorQuorum.EndToEnd.Tests.Stopping;
 public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
     // A node should stop within two seconds. The extra time allows for busy machines.
-    private static readonly TimeSpan Promise = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(6);
     private const int Attempts = 3;
 
     private readonly RealCluster _cluster = three.Cluster;
@@ -22,14 +22,14 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
             process.Type("q");
 
-            (await process.ExitAsync(Promise)).ShouldBe(0);
+            (await process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
             var next = await _cluster.LeaderAsync();
             leader.Start();
             await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
 
             // Retry, because the leader waits only one second for its successor, which can be too short if the machine stalls.
             if (attempt < Attempts && process.Output.Contains("others will elect a leader", StringComparison.Ordinal)) continue;
-            await next.Process!.PrintsAsync($"{leader.Name} hands over");
+            await next.Process!.WaitForOutputAsync($"{leader.Name} hands over");
             return;
         }
     }
@@ -44,7 +44,7 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         Signals.Send(leader.Process!.Id, signal);
 
-        (await leader.Process.ExitAsync(Promise)).ShouldBe(0);
+        (await leader.Process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
         await _cluster.LeaderAsync();
         leader.Start();
         await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });

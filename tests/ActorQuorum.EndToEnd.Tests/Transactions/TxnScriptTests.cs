@@ -70,9 +70,9 @@ public sealed class TxnScriptTests
         var keys = Keyspace.Named("shop");
         var txn = Read("version(\"a\") = \"0\"\n\nput a b\n\nget a\n", keys);
 
-        txn.Compare[0].Key.ShouldBe(keys.Stored("a"));
-        txn.Success[0].RequestPut.Key.ShouldBe(keys.Stored("a"));
-        txn.Failure[0].RequestRange.Key.ShouldBe(keys.Stored("a"));
+        txn.Compare[0].Key.ShouldBe(keys.ToStoredKey("a"));
+        txn.Success[0].RequestPut.Key.ShouldBe(keys.ToStoredKey("a"));
+        txn.Failure[0].RequestRange.Key.ShouldBe(keys.ToStoredKey("a"));
     }
 
     [Fact]
@@ -110,14 +110,14 @@ public sealed class TxnScriptTests
     [Fact]
     public void An_interactive_user_can_retype_an_invalid_line()
     {
-        using var said = new StringWriter { NewLine = "\n" };
-        using var typed = new StringReader("vlue(\"a\") = \"b\"\nvalue(\"a\") = \"b\"\n\nput a c\n\n\n");
+        using var output = new StringWriter { NewLine = "\n" };
+        using var input = new StringReader("vlue(\"a\") = \"b\"\nvalue(\"a\") = \"b\"\n\nput a c\n\n\n");
 
-        var txn = new TxnScript(typed, Keyspace.Default, said).Read();
+        var txn = new TxnScript(input, Keyspace.Default, output).Read();
 
         txn.Compare.Count.ShouldBe(1);
         txn.Success.Count.ShouldBe(1);
-        said.ToString().ShouldBe(
+        output.ToString().ShouldBe(
             "compares:\naq: 'vlue' cannot be compared: use value, version, create, mod or lease. Type the line again.\n\n"
             + "success requests (get, put, del):\n\nfailure requests (get, put, del):\n\n");
     }
@@ -125,7 +125,7 @@ public sealed class TxnScriptTests
     private static TxnRequest Read(string script, Keyspace? keys = null)
     {
         using var reader = new StringReader(script);
-        return new TxnScript(reader, keys ?? Keyspace.Default, conversation: null).Read();
+        return new TxnScript(reader, keys ?? Keyspace.Default, prompts: null).Read();
     }
 
     private static ByteString Utf8(string text) => ByteString.CopyFromUtf8(text);

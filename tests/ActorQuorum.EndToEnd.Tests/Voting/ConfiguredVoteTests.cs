@@ -11,7 +11,7 @@ public sealed class ConfiguredVoteTests
     {
         using var scripts = new Scripts();
         using var folder = new ScratchFolder();
-        await using var network = new VotingNetwork { HasFirst = true };
+        await using var network = new VotingNetwork { HasExternalFirstNode = true };
         var config = folder.Write("a.conf", $$"""
             actorquorum {
               node { name = A, data-dir = "{{folder.Path}}/a" }
@@ -30,18 +30,18 @@ public sealed class ConfiguredVoteTests
             """);
         await using var process = CliProcess.Start("run", "-c", config);
         var a = new VotingMember("A", process);
-        await a.FollowsAsync("A");
+        await a.WaitForMasterAsync("A");
         var b = network.Start("B", network.Port(2));
-        await b.FollowsAsync("A");
-        await scripts.NotesAsync("up A 1");
+        await b.WaitForMasterAsync("A");
+        await scripts.WaitForLineAsync("up A 1");
 
         await a.LeaveAsync();
 
         // On a very slow machine, there can be another election in between.
-        scripts.Noted()[0].ShouldBe("up A 1");
-        scripts.Noted()[^1].ShouldBe("down A");
+        scripts.ReadLog()[0].ShouldBe("up A 1");
+        scripts.ReadLog()[^1].ShouldBe("down A");
         process.Output.ShouldContain("on-follower ended with exit code 0", customMessage: "the process waits for its script");
-        await b.FollowsAsync("B");
+        await b.WaitForMasterAsync("B");
     }
 
     [SkippableFact]
@@ -51,19 +51,19 @@ public sealed class ConfiguredVoteTests
         using var folder = new ScratchFolder();
         var certificates = Path.Combine(folder.Path, "certs");
         (await CliProcess.RunAsync("certs", "A=127.0.0.1", "B=127.0.0.1", "--dir", certificates)).ExitCode.ShouldBe(0);
-        string[] TlsOf(string name) =>
+        string[] GetTlsOptions(string name) =>
         [
             "--cacert", Path.Combine(certificates, "ca.crt"),
             "--cert", Path.Combine(certificates, $"{name}.crt"),
             "--key", Path.Combine(certificates, $"{name}.key"),
         ];
         await using var network = new VotingNetwork();
-        var a = network.Start("A", network.Port(1), TlsOf("A"));
-        await a.FollowsAsync("A");
-        var stranger = network.Start("C", network.Port(3));
-        var b = network.Start("B", network.Port(2), TlsOf("B"));
-        await b.FollowsAsync("A");
-        await stranger.FollowsAsync("C");
+        var a = network.Start("A", network.Port(1), GetTlsOptions("A"));
+        await a.WaitForMasterAsync("A");
+        var nodeWithoutTls = network.Start("C", network.Port(3));
+        var b = network.Start("B", network.Port(2), GetTlsOptions("B"));
+        await b.WaitForMasterAsync("A");
+        await nodeWithoutTls.WaitForMasterAsync("C");
         a.Process.Output.ShouldNotContain("added C");
     }
 
@@ -76,11 +76,11 @@ public sealed class ConfiguredVoteTests
         await using var network = new VotingNetwork();
         string[] options = ["--data-dir", Path.Combine(folder.Path, "a"), "-m", scripts.Write("up", "$ACTORQUORUM_EPOCH")];
         var first = network.Start("A", network.Port(1), options);
-        await scripts.NotesAsync("up 1");
+        await scripts.WaitForLineAsync("up 1");
         await first.KillAsync();
 
         network.Start("A", network.Port(1), options);
 
-        await scripts.NotesAsync("up 2");
+        await scripts.WaitForLineAsync("up 2");
     }
 }

@@ -13,13 +13,13 @@ public sealed class MastershipTests
         await using var network = new VotingNetwork();
         var a = network.Start("A", network.Port(1));
         a.Process.CloseInput();
-        await a.FollowsAsync("A");
+        await a.WaitForMasterAsync("A");
 
         var b = network.Start("B", network.Port(2));
 
-        await b.FollowsAsync("A");
-        await a.Process.PrintsAsync("A added B");
-        await a.Process.PrintsAsync("2 nodes connected now");
+        await b.WaitForMasterAsync("A");
+        await a.Process.WaitForOutputAsync("A added B");
+        await a.Process.WaitForOutputAsync("2 nodes connected now");
         b.Process.Output.ShouldNotContain("B set B", customMessage: "a node has no master before an election");
         a.Process.HasExited.ShouldBeFalse("closing standard input does not stop a node");
     }
@@ -32,34 +32,34 @@ public sealed class MastershipTests
     public async Task The_oldest_remaining_node_replaces_a_killed_or_stopped_master()
     {
         await using var network = new VotingNetwork();
-        var (a, b, c) = await ThreeAsync(network);
-        foreach (var node in (VotingMember[])[a, b, c]) await node.FollowsAsync("A");
+        var (a, b, c) = await StartThreeNodesAsync(network);
+        foreach (var node in (VotingMember[])[a, b, c]) await node.WaitForMasterAsync("A");
 
         await a.KillAsync();
 
         foreach (var node in (VotingMember[])[b, c])
         {
-            await node.FollowsAsync("B");
+            await node.WaitForMasterAsync("B");
             node.Process.Output.ShouldMatch(@"lost connection from A: no message for ([4-9]\d{3}|\d{5,}) ms");
             node.Process.Output.ShouldNotContain("A dispatched");
         }
 
-        var again = network.Start("A", network.Port(7));
-        await again.FollowsAsync("B");
-        foreach (var node in (VotingMember[])[b, c]) await node.Process.PrintsAsync("has A (127.0.0.1:");
+        var restartedA = network.Start("A", network.Port(7));
+        await restartedA.WaitForMasterAsync("B");
+        foreach (var node in (VotingMember[])[b, c]) await node.Process.WaitForOutputAsync("has A (127.0.0.1:");
 
         await b.LeaveAsync();
 
-        foreach (var node in (VotingMember[])[again, c])
+        foreach (var node in (VotingMember[])[restartedA, c])
         {
-            await node.FollowsAsync("C");
+            await node.WaitForMasterAsync("C");
             node.Process.Output.ShouldContain("B dispatched");
             node.Process.Output.ShouldNotContain("lost connection from B");
         }
 
-        var back = network.Start("B", network.Port(8));
-        await back.FollowsAsync("C");
-        await c.Process.PrintsAsync("has B (127.0.0.1:");
+        var rejoined = network.Start("B", network.Port(8));
+        await rejoined.WaitForMasterAsync("C");
+        await c.Process.WaitForOutputAsync("has B (127.0.0.1:");
     }
 
     [SkippableFact]
@@ -73,17 +73,17 @@ public sealed class MastershipTests
             ["A", "B", "C", "D"],
             "-m", scripts.Write("master", "$ACTORQUORUM_NODE"),
             "-s", scripts.Write("slave", "$ACTORQUORUM_NODE", "sleep 1; echo given up"));
-        foreach (var node in four) await node.FollowsAsync("A");
-        foreach (var node in four) await node.Process.PrintsAsync("4 nodes connected now");
+        foreach (var node in four) await node.WaitForMasterAsync("A");
+        foreach (var node in four) await node.Process.WaitForOutputAsync("4 nodes connected now");
 
-        await scripts.NotesAsync("master A");
+        await scripts.WaitForLineAsync("master A");
 
         four[1].Process.Kill();
         four[2].Process.Kill();
 
         foreach (var node in (VotingMember[])[four[0], four[3]])
         {
-            (await node.Process.ExitAsync()).ShouldBe(4, node.Process.ToString());
+            (await node.Process.WaitForExitAsync()).ShouldBe(4, node.Process.ToString());
             node.Process.Errors.ShouldStartWith("aq: ");
             node.Process.Errors.ShouldContain("lost");
             node.Process.Errors.ShouldNotContain("\n");
@@ -100,20 +100,20 @@ public sealed class MastershipTests
         await using var network = new VotingNetwork();
         string[] wait = ["--on-minority", "wait"];
         var three = await network.StartInOrderAsync(["A", "B", "C"], wait);
-        foreach (var node in three) await node.FollowsAsync("A");
-        foreach (var node in three) await node.Process.PrintsAsync("3 nodes connected now");
+        foreach (var node in three) await node.WaitForMasterAsync("A");
+        foreach (var node in three) await node.Process.WaitForOutputAsync("3 nodes connected now");
         var c = three[2];
 
         three[0].Process.Kill();
         three[1].Process.Kill();
 
-        await c.Process.PrintsAsync("C waits for a majority");
-        VotingMember[] back = [network.Start("A", network.Port(7), wait), network.Start("B", network.Port(8), wait), c];
+        await c.Process.WaitForOutputAsync("C waits for a majority");
+        VotingMember[] rejoined = [network.Start("A", network.Port(7), wait), network.Start("B", network.Port(8), wait), c];
         await Eventually.HoldsAsync(
             "all three agree on the master",
-            () => back.All(node => node.Master is { } master && master == c.Master),
-            () => string.Join('\n', back.Select(node => node.Process)));
-        foreach (var node in back) node.Process.HasExited.ShouldBeFalse();
+            () => rejoined.All(node => node.Master is { } master && master == c.Master),
+            () => string.Join('\n', rejoined.Select(node => node.Process)));
+        foreach (var node in rejoined) node.Process.HasExited.ShouldBeFalse();
     }
 
     [Theory]
@@ -124,11 +124,11 @@ public sealed class MastershipTests
     {
         await using var network = new VotingNetwork();
         var elder = network.Start("elder", network.Port(2), option);
-        await elder.Process.PrintsAsync("listens at");
+        await elder.Process.WaitForOutputAsync("listens at");
         var lower = network.Start("lower", network.Port(1), option);
 
-        await lower.FollowsAsync("lower");
-        await elder.FollowsAsync("lower");
+        await lower.WaitForMasterAsync("lower");
+        await elder.WaitForMasterAsync("lower");
     }
 
     [Fact]
@@ -139,17 +139,17 @@ public sealed class MastershipTests
         var one = network.Start("one", network.Port(1), "--cluster", "shop");
         var other = network.Start("other", network.Port(2), "--cluster", "lab");
 
-        await one.FollowsAsync("one");
-        await other.FollowsAsync("other");
+        await one.WaitForMasterAsync("one");
+        await other.WaitForMasterAsync("other");
 
         one.Process.Output.ShouldNotContain("connected now");
     }
 
-    internal static async Task<(VotingMember A, VotingMember B, VotingMember C)> ThreeAsync(
+    internal static async Task<(VotingMember A, VotingMember B, VotingMember C)> StartThreeNodesAsync(
         VotingNetwork network, params IEnumerable<string> options)
     {
         var three = await network.StartInOrderAsync(["A", "B", "C"], options);
-        foreach (var node in three) await node.Process.PrintsAsync("3 nodes connected now");
+        foreach (var node in three) await node.Process.WaitForOutputAsync("3 nodes connected now");
         return (three[0], three[1], three[2]);
     }
 }

@@ -12,13 +12,13 @@ public sealed class VoteBadInputTests
     {
         await using var network = new VotingNetwork();
         var first = network.Start(null, network.Port(1));
-        await first.Process.PrintsAsync("listens at 127.0.0.1");
+        await first.Process.WaitForOutputAsync("listens at 127.0.0.1");
 
         var second = network.Start(null, network.Port(1));
 
-        await second.Process.PrintsAsync($"listens at 127.0.0.1:{network.Port(2)}");
+        await second.Process.WaitForOutputAsync($"listens at 127.0.0.1:{network.Port(2)}");
         second.Process.Output.ShouldContain($"{network.Port(1)}", customMessage: "the log reports the port that is in use");
-        await second.Process.PrintsAsync("as new master");
+        await second.Process.WaitForOutputAsync("as new master");
         var (one, other) = (OwnName(first), OwnName(second));
         one.ShouldContain($"{network.Port(1)}");
         other.ShouldContain($"{network.Port(2)}");
@@ -32,7 +32,7 @@ public sealed class VoteBadInputTests
         await using var network = new VotingNetwork();
         await using var node = CliProcess.Start(
             "vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}");
-        await node.PrintsAsync("as new master");
+        await node.WaitForOutputAsync("as new master");
         node.Output.Split('\n').Count(line => line.Contains("WRN", StringComparison.Ordinal)).ShouldBe(1, node.Output);
         node.Output.ShouldContain("Peers do not use TLS: everybody who can reach 0.0.0.0:");
     }
@@ -43,15 +43,15 @@ public sealed class VoteBadInputTests
     {
         await using var network = new VotingNetwork();
         var first = network.Start("twin", network.Port(1));
-        await first.FollowsAsync("twin");
+        await first.WaitForMasterAsync("twin");
 
         var second = network.Start("twin", network.Port(2));
 
-        (await second.Process.ExitAsync()).ShouldBe(5, second.Process.ToString());
+        (await second.Process.WaitForExitAsync()).ShouldBe(5, second.Process.ToString());
         second.Process.Errors.ShouldStartWith("aq: ");
         second.Process.Errors.ShouldContain("twin");
         second.Process.Errors.ShouldNotContain("\n");
-        await first.Process.PrintsAsync("refused twin");
+        await first.Process.WaitForOutputAsync("refused twin");
         first.Process.HasExited.ShouldBeFalse();
     }
 
@@ -62,21 +62,21 @@ public sealed class VoteBadInputTests
         await using var network = new VotingNetwork();
         var random = new Random(5);
         var a = network.Start("A", network.Port(1));
-        await a.Process.PrintsAsync("listens at");
-        FlingGarbage(network, random);
-        using var dumb = new TcpClient();
-        await dumb.ConnectAsync("127.0.0.1", network.Port(1));
-        await dumb.GetStream().WriteAsync(Bytes(random, 100_000));
+        await a.Process.WaitForOutputAsync("listens at");
+        BroadcastGarbage(network, random);
+        using var rawClient = new TcpClient();
+        await rawClient.ConnectAsync("127.0.0.1", network.Port(1));
+        await rawClient.GetStream().WriteAsync(Bytes(random, 100_000));
 
         var b = network.Start("B", network.Port(2));
-        await b.Process.PrintsAsync("listens at");
-        FlingGarbage(network, random);
+        await b.Process.WaitForOutputAsync("listens at");
+        BroadcastGarbage(network, random);
 
-        await a.FollowsAsync("A");
-        await b.FollowsAsync("A");
-        FlingGarbage(network, random);
+        await a.WaitForMasterAsync("A");
+        await b.WaitForMasterAsync("A");
+        BroadcastGarbage(network, random);
         await a.LeaveAsync();
-        await b.FollowsAsync("B");
+        await b.WaitForMasterAsync("B");
         b.Process.Errors.ShouldBeEmpty();
     }
 
@@ -90,12 +90,12 @@ public sealed class VoteBadInputTests
     [InlineData("vote --advertise ::", "no node can connect to the advertised address")]
     [InlineData("vote 127.0.0.1 8080 300.1.1.1", "\"300.1.1.1\" is not an IPv4 address")]
     [InlineData("vote --masterscript x", "'--masterscript'")]
-    public async Task An_invalid_argument_is_reported(string line, string because)
+    public async Task An_invalid_argument_is_reported(string line, string expectedError)
     {
         var vote = await CliProcess.RunAsync(line.Split(' '));
 
         vote.ExitCode.ShouldBe(2, vote.ToString());
-        vote.Errors.ShouldContain(because);
+        vote.Errors.ShouldContain(expectedError);
         vote.Errors.ShouldNotContain("\n");
     }
 
@@ -108,7 +108,7 @@ public sealed class VoteBadInputTests
         await using var network = new VotingNetwork();
         var node = network.Start(name == "301" ? new string('n', 301) : name, network.Port(1));
 
-        (await node.Process.ExitAsync()).ShouldBe(2, node.Process.ToString());
+        (await node.Process.WaitForExitAsync()).ShouldBe(2, node.Process.ToString());
         node.Process.Errors.ShouldStartWith("aq: the node's name is invalid: ");
         node.Process.Errors.ShouldNotContain("Parameter", customMessage: "the name of the parameter is not printed");
         node.Process.Errors.ShouldNotContain("\n");
@@ -120,11 +120,11 @@ public sealed class VoteBadInputTests
         await using var network = new VotingNetwork();
         var name = "узел-" + new string('節', 294) + "!";
         var first = network.Start(name, network.Port(1));
-        await first.FollowsAsync(name);
+        await first.WaitForMasterAsync(name);
         var second = network.Start("κόμβος 2", network.Port(2));
 
-        await second.FollowsAsync(name);
-        await first.Process.PrintsAsync("added κόμβος 2");
+        await second.WaitForMasterAsync(name);
+        await first.Process.WaitForOutputAsync("added κόμβος 2");
     }
 
     [SkippableFact]
@@ -136,20 +136,20 @@ public sealed class VoteBadInputTests
         var line = $"dotnet '{Path.Combine(AppContext.BaseDirectory, "aq.dll")}' "
             + $"vote 127.0.0.1 {network.Port(1)} {VotingNetwork.Broadcast} {network.BroadcastPort} -n A";
         await using var terminal = CliProcess.StartProgram("script", "-q", "-e", "-c", line, "/dev/null");
-        await terminal.PrintsAsync("listens at");
+        await terminal.WaitForOutputAsync("listens at");
 
         terminal.Press('q');
 
-        (await terminal.ExitAsync()).ShouldBe(0, terminal.ToString());
+        (await terminal.WaitForExitAsync()).ShouldBe(0, terminal.ToString());
         terminal.Output.ShouldContain("has said goodbye");
     }
 
     private static string OwnName(VotingMember node) =>
         node.Process.Output.Split('\n').First(line => line.Contains("listens at", StringComparison.Ordinal)).Split(' ')[2];
 
-    private static void FlingGarbage(VotingNetwork network, Random random)
+    private static void BroadcastGarbage(VotingNetwork network, Random random)
     {
-        foreach (var length in (int[])[0, 1, 7, 100, 499, 1200, 9000, 60_000]) network.Fling(Bytes(random, length));
+        foreach (var length in (int[])[0, 1, 7, 100, 499, 1200, 9000, 60_000]) network.SendBroadcast(Bytes(random, length));
     }
 
     private static byte[] Bytes(Random random, int length)

@@ -16,21 +16,21 @@ public sealed class VoteScriptTests
             "$ACTORQUORUM_CLUSTER $ACTORQUORUM_NODE $ACTORQUORUM_ROLE $ACTORQUORUM_LEADER",
             "echo epoch $ACTORQUORUM_EPOCH of $ACTORQUORUM_FORMATION");
         var slave = scripts.Write("slave", "$ACTORQUORUM_NODE $ACTORQUORUM_ROLE");
-        var (a, b, c) = await MastershipTests.ThreeAsync(network, "--cluster", "shop", "-m", master, "-s", slave);
-        foreach (var line in (string[])["master shop A leader A", "slave B follower", "slave C follower"]) await scripts.NotesAsync(line);
-        await a.Process.PrintsAsync("on-leader: epoch ");
+        var (a, b, c) = await MastershipTests.StartThreeNodesAsync(network, "--cluster", "shop", "-m", master, "-s", slave);
+        foreach (var line in (string[])["master shop A leader A", "slave B follower", "slave C follower"]) await scripts.WaitForLineAsync(line);
+        await a.Process.WaitForOutputAsync("on-leader: epoch ");
 
         // Ctrl-C stops the node immediately, without a goodbye. Its slave script still runs.
         Signals.Send(a.Process.Id, Signals.Interrupt);
 
-        (await a.Process.ExitAsync()).ShouldBe(0, a.Process.ToString());
-        scripts.Noted().ShouldContain("slave A follower");
-        await c.FollowsAsync("B");
-        await scripts.NotesAsync("master shop B leader B");
-        await b.Process.PrintsAsync("on-leader: epoch ");
+        (await a.Process.WaitForExitAsync()).ShouldBe(0, a.Process.ToString());
+        scripts.ReadLog().ShouldContain("slave A follower");
+        await c.WaitForMasterAsync("B");
+        await scripts.WaitForLineAsync("master shop B leader B");
+        await b.Process.WaitForOutputAsync("on-leader: epoch ");
         b.Process.Output.ShouldContain("lost connection from A");
-        scripts.Noted().Count(line => line == "slave C follower").ShouldBe(1, "C remains a slave, so its script runs only once");
-        scripts.Noted().Distinct().Order(StringComparer.Ordinal).ToArray().ShouldBe(
+        scripts.ReadLog().Count(line => line == "slave C follower").ShouldBe(1, "C remains a slave, so its script runs only once");
+        scripts.ReadLog().Distinct().Order(StringComparer.Ordinal).ToArray().ShouldBe(
         [
             "master shop A leader A", "master shop B leader B", "slave A follower", "slave B follower", "slave C follower",
         ]);

@@ -7,12 +7,12 @@ internal sealed record Finding(byte[] Input, string Problem)
     public override string ToString() => $"{Problem}\ninput: {Convert.ToBase64String(Input)}";
 }
 
-internal sealed record Attempt(byte[] Input, long Began);
+internal sealed record Attempt(byte[] Input, long StartedAt);
 
 /// <summary>Feeds mutated inputs to a decoder, which must accept them or throw one of its documented exceptions.</summary>
 internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = null)
 {
-    private const int MaxInputsKept = 20_000;
+    private const int MaxCorpusSize = 20_000;
     private readonly Dictionary<string, Finding> _findings = [];
     private readonly List<byte[]> _inputs = [.. target.Samples];
     private volatile Attempt? _current;
@@ -22,7 +22,7 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
 
     public long Accepted { get; private set; }
 
-    public int Kept => _inputs.Count;
+    public int CorpusSize => _inputs.Count;
 
     /// <summary>The current input. Any thread can read it.</summary>
     public Attempt? Current => _current;
@@ -36,7 +36,7 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
             var input = mutator.Next(_inputs);
             coverage?.Clear();
             Try(input);
-            if (coverage?.HasNew() == true && _inputs.Count < MaxInputsKept) _inputs.Add(input);
+            if (coverage?.HasNew() == true && _inputs.Count < MaxCorpusSize) _inputs.Add(input);
         }
     }
 
@@ -46,8 +46,8 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
         var limit = target.FixedBytes + (target.BytesPerByte * input.Length);
 
         // Measure a second time, because the first call may include one-time allocations.
-        if (Decode(input) > limit && Decode(input) is var taken && taken > limit)
-            Report(input, "memory", $"{taken} bytes of memory were allocated for {input.Length} bytes");
+        if (Decode(input) > limit && Decode(input) is var allocatedBytes && allocatedBytes > limit)
+            Report(input, "memory", $"{allocatedBytes} bytes of memory were allocated for {input.Length} bytes");
     }
 
     private long Decode(byte[] input)
@@ -62,7 +62,7 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            if (!target.Refusals.Contains(e.GetType())) Report(input, $"{e.GetType().Name} {PlaceOf(e)}", e.ToString());
+            if (!target.ExpectedExceptions.Contains(e.GetType())) Report(input, $"{e.GetType().Name} {GetThrowSite(e)}", e.ToString());
         }
 
         return GC.GetAllocatedBytesForCurrentThread() - before;
@@ -74,6 +74,6 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
             _findings[kind] = new(input, $"{target.Name}: {problem}");
     }
 
-    private static string PlaceOf(Exception e) =>
+    private static string GetThrowSite(Exception e) =>
         e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains("ActorQuorum", StringComparison.Ordinal)) ?? "";
 }

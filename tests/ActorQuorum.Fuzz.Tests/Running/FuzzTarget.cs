@@ -7,7 +7,7 @@ namespace ActorQuorum.Fuzz.Tests.Running;
 internal sealed record FuzzTarget(string Name, IReadOnlyList<byte[]> Samples, Action<byte[]> Decode)
 {
     /// <summary>The documented exceptions for invalid inputs.</summary>
-    public IReadOnlyList<Type> Refusals { get; init; } = [];
+    public IReadOnlyList<Type> ExpectedExceptions { get; init; } = [];
 
     /// <summary>The memory in bytes that a decoder may allocate for each byte of input.</summary>
     public long BytesPerByte { get; init; } = 500;
@@ -16,7 +16,7 @@ internal sealed record FuzzTarget(string Name, IReadOnlyList<byte[]> Samples, Ac
     public long FixedBytes { get; init; } = 64 << 10;
 
     /// <summary>Tokens of a text format that the mutator occasionally inserts.</summary>
-    public IReadOnlyList<byte[]> Words { get; init; } = [];
+    public IReadOnlyList<byte[]> Tokens { get; init; } = [];
 
     /// <summary>Fixes the checksums of half of the inputs. Otherwise almost every input would fail checksum validation.</summary>
     public Action<byte[]>? Repair { get; init; }

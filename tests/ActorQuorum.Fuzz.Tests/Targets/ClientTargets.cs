@@ -16,7 +16,7 @@ namespace ActorQuorum.Fuzz.Tests.Targets;
 
 internal static class ClientTargets
 {
-    private const int LargestDocumentBytes = 1 << 20;
+    private const int MaxDocumentBytes = 1 << 20;
     private static readonly MessageDescriptor[] s_requests =
     [
         RangeRequest.Descriptor, PutRequest.Descriptor, DeleteRangeRequest.Descriptor, TxnRequest.Descriptor, CompactionRequest.Descriptor,
@@ -32,13 +32,13 @@ internal static class ClientTargets
     public static FuzzTarget Documents { get; } = new("JSON gateway", [.. DocumentSamples()], static bytes =>
     {
         if (bytes.Length == 0) return;
-        using var requests = new GatewayRequests(
-            Receive(bytes.AsSpan(1)), s_requests[bytes[0] % s_requests.Length], LargestDocumentBytes, MemoryBudget.Unlimited);
+        using var requests = new GatewayRequestReader(
+            Receive(bytes.AsSpan(1)), s_requests[bytes[0] % s_requests.Length], MaxDocumentBytes, MemoryBudget.Unlimited);
         while (requests.MoveNext(default).GetAwaiter().GetResult()) requests.Current.ToByteArray();
     })
     {
-        Refusals = [typeof(RpcException)],
-        Words = WordsOf(
+        ExpectedExceptions = [typeof(RpcException)],
+        Tokens = ToTokens(
             "{", "}", "[", "]", "\"", ":", ",", "null", "true", "1e999", "-0", "\\u0000", "\\ud800", "\"key\":", "\"NaN\"", "\"@type\":"),
     };
 
@@ -67,7 +67,7 @@ internal static class ClientTargets
         GrpcTimeout.TryParse(text, out _);
     });
 
-    public static byte[][] WordsOf(params string[] words) => [.. words.Select(Encoding.UTF8.GetBytes)];
+    public static byte[][] ToTokens(params string[] words) => [.. words.Select(Encoding.UTF8.GetBytes)];
 
     private static IEnumerable<byte[]> DocumentSamples()
     {

@@ -17,7 +17,7 @@ internal static class FileTargets
 {
     private const string Directory = "log";
     private const string Snapshot = "snapshots/a";
-    private static readonly string s_segment = Path.Combine(Directory, SegmentHeader.NameOf(1));
+    private static readonly string s_segment = Path.Combine(Directory, SegmentHeader.GetFileName(1));
     private static readonly byte[] s_log = SampleLog();
     private static readonly SegmentHeader s_header = SegmentHeader.Read(s_log, s_segment, out _);
 
@@ -28,7 +28,7 @@ internal static class FileTargets
             disk, Directory, new() { ClusterId = s_header.ClusterId, Member = s_header.Member, Incarnation = s_header.Incarnation }, out _)
             .Dispose();
     })
-    { Refusals = [typeof(StorageDamagedException), typeof(NewerFormatException), typeof(DataDirectoryException)], Repair = RepairLog };
+    { ExpectedExceptions = [typeof(StorageDamagedException), typeof(NewerFormatException), typeof(DataDirectoryException)], Repair = RepairLog };
 
     public static FuzzTarget Snapshots { get; } = new("snapshots", [.. SnapshotSamples()], static bytes =>
     {
@@ -37,16 +37,16 @@ internal static class FileTargets
         new KeyValueStore().BeginRestore().Read(reader);
         reader.Finish();
     })
-    { Refusals = [typeof(SnapshotDamagedException), typeof(NewerFormatException)], Repair = RepairSnapshot };
+    { ExpectedExceptions = [typeof(SnapshotDamagedException), typeof(NewerFormatException)], Repair = RepairSnapshot };
 
     public static FuzzTarget Configuration { get; } = new(
         "HOCON", [.. ConfigurationSamples()], static bytes => HoconReader.ReadText(Encoding.UTF8.GetString(bytes), "input.conf"))
     {
-        Refusals = [typeof(ConfigurationException)],
+        ExpectedExceptions = [typeof(ConfigurationException)],
 
         // Substitutions let a short text expand to a large result, up to the bounds in HoconLimits.
         FixedBytes = 512L << 20,
-        Words = ClientTargets.WordsOf(
+        Tokens = ClientTargets.ToTokens(
             "{", "}", "[", "]", "${", "${?", "}", "+=", "=", ":", "\"\"\"", "\"", "include ", "include required(file(\"b\"))",
             "#", "//", "\n", ".", ",", "a = ${a}", "\\u0000"),
     };
@@ -91,7 +91,7 @@ internal static class FileTargets
         {
             var record = bytes.AsSpan(at);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(record);
-            if (length is < Record.HeadBytes || length > record.Length - Record.PrefixBytes) return;
+            if (length is < Record.HeaderBytes || length > record.Length - Record.PrefixBytes) return;
             BinaryPrimitives.WriteUInt32LittleEndian(
                 record[sizeof(uint)..], Crc32C.Append(header, record.Slice(Record.PrefixBytes, (int)length)));
             at += Record.PrefixBytes + (int)length;
@@ -101,22 +101,22 @@ internal static class FileTargets
     /// <summary>Sets the checksums of the head and of all blocks (docs/storage.md).</summary>
     private static void RepairSnapshot(byte[] bytes)
     {
-        if (bytes.Length < SnapshotHead.FixedBytes) return;
+        if (bytes.Length < SnapshotHeader.FixedBytes) return;
         var at = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(12));
-        if (at < SnapshotHead.FixedBytes || at > bytes.Length) return;
+        if (at < SnapshotHeader.FixedBytes || at > bytes.Length) return;
         var crc = Crc32C.Append(0, bytes.AsSpan(0, at - sizeof(uint)));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(at - sizeof(uint)), crc);
-        while (at + SnapshotFormat.EndBytes <= bytes.Length)
+        while (at + SnapshotFormat.TrailerBytes <= bytes.Length)
         {
             var block = bytes.AsSpan(at);
             var length = BinaryPrimitives.ReadInt32LittleEndian(block);
             var isEnd = length == 0;
             if (isEnd) length = sizeof(long);
-            if (length < 0 || length > block.Length - SnapshotFormat.BlockHeadBytes) return;
-            crc = Crc32C.Append(Crc32C.Append(crc, block[..sizeof(int)]), block.Slice(SnapshotFormat.BlockHeadBytes, length));
+            if (length < 0 || length > block.Length - SnapshotFormat.BlockHeaderBytes) return;
+            crc = Crc32C.Append(Crc32C.Append(crc, block[..sizeof(int)]), block.Slice(SnapshotFormat.BlockHeaderBytes, length));
             BinaryPrimitives.WriteUInt32LittleEndian(block[sizeof(int)..], crc);
             if (isEnd) return;
-            at += SnapshotFormat.BlockHeadBytes + length;
+            at += SnapshotFormat.BlockHeaderBytes + length;
         }
     }
 }

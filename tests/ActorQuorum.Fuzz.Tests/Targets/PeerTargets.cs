@@ -14,7 +14,7 @@ namespace ActorQuorum.Fuzz.Tests.Targets;
 
 internal static class PeerTargets
 {
-    private const int LargestFrameBytes = 1 << 20;
+    private const int MaxFrameBytes = 1 << 20;
 
     private static readonly (string Kind, MessageDescriptor Type)[] s_kinds =
     [
@@ -45,7 +45,7 @@ internal static class PeerTargets
         // Every accepted message must be encodable again.
         MessageEncoding.Encode([], message);
     })
-    { Refusals = [typeof(MalformedMessageException)] };
+    { ExpectedExceptions = [typeof(MalformedMessageException)] };
 
     public static FuzzTarget Frames { get; } = new(
         "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [1, 0, 0, 0, 9]], static bytes =>
@@ -53,11 +53,11 @@ internal static class PeerTargets
         using var buffer = new FrameBuffer(new MemoryStream(bytes));
         while (buffer.FillAsync().AsTask().GetAwaiter().GetResult())
         {
-            if (!buffer.HasFirst()) continue;
-            for (var frames = buffer.TakeComplete(LargestFrameBytes); !frames.IsEmpty;) FrameBuffer.Split(ref frames);
+            if (!buffer.HasFirstFrame()) continue;
+            for (var frames = buffer.TakeComplete(MaxFrameBytes); !frames.IsEmpty;) FrameBuffer.Split(ref frames);
         }
     })
-    { Refusals = [typeof(IOException), typeof(FrameSizeException)] };
+    { ExpectedExceptions = [typeof(IOException), typeof(FrameSizeException)] };
 
     public static FuzzTarget Announcements { get; } = new(
         "announcements", [AnnouncementCodec.Encode(0xC1, new(new(5), "n1", "10.0.0.1", 7101, 5))],
@@ -68,7 +68,7 @@ internal static class PeerTargets
     {
         if (MembershipEncoding.TryDecode(bytes, out var membership)) membership.Encode();
         if (MembershipChange.TryDecode(bytes, out var change)) change!.Encode();
-        if (SnapshotMetadata.TryDecode(bytes, out var mark)) mark.Encode();
+        if (SnapshotMetadata.TryDecode(bytes, out var metadata)) metadata.Encode();
     });
 
     private static IEnumerable<byte[]> MessageSamples()

@@ -19,9 +19,9 @@ internal static class SampleMessages
         var message = type.Parser.ParseFrom(ByteString.Empty);
         foreach (var field in type.Fields.InFieldNumberOrder())
         {
-            var isExcluded = field.ContainingOneof is { } others && others.Fields[choice % others.Fields.Count] != field;
+            var isExcluded = field.ContainingOneof is { } oneof && oneof.Fields[choice % oneof.Fields.Count] != field;
             if (isExcluded || field.IsMap || (field.FieldType == FieldType.Message && depth == 0)) continue;
-            var value = ValueOf(field, choice, depth);
+            var value = CreateValue(field, choice, depth);
             if (field.IsRepeated) ((IList)field.Accessor.GetValue(message)).Add(value);
             else field.Accessor.SetValue(message, value);
         }
@@ -29,7 +29,7 @@ internal static class SampleMessages
         return message;
     }
 
-    private static object ValueOf(FieldDescriptor field, int choice, int depth) => field.FieldType switch
+    private static object CreateValue(FieldDescriptor field, int choice, int depth) => field.FieldType switch
     {
         FieldType.Message => Fill(field.MessageType, choice, depth - 1),
         FieldType.Enum => field.EnumType.Values[choice % field.EnumType.Values.Count].Number,

@@ -39,11 +39,11 @@ internal static class StoreTargets
     })
     {
         // A command for an unknown processor is rejected before it reaches the log.
-        Refusals = [typeof(MissingProcessorException)], FixedBytes = 1 << 20,
+        ExpectedExceptions = [typeof(MissingProcessorException)], FixedBytes = 1 << 20,
     };
 
     public static FuzzTarget State { get; } = new(
-        "state in a snapshot", [StateOf(NewStore(withUsers: false)), StateOf(NewStore(withUsers: true))], static bytes =>
+        "state in a snapshot", [SerializeState(NewStore(withUsers: false)), SerializeState(NewStore(withUsers: true))], static bytes =>
     {
         var store = new KeyValueStore();
         var restore = store.BeginRestore();
@@ -54,9 +54,9 @@ internal static class StoreTargets
         store.View.Query(
             Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) }));
         store.Apply(100, Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }, Caller.Process));
-        StateOf(store);
+        SerializeState(store);
     })
-    { Refusals = [typeof(SnapshotDamagedException)] };
+    { ExpectedExceptions = [typeof(SnapshotDamagedException)] };
 
     /// <summary>Returns a store with keys, a deleted key, older versions, a lease and optionally users.</summary>
     public static KeyValueStore NewStore(bool withUsers)
@@ -97,7 +97,7 @@ internal static class StoreTargets
     private static IEnumerable<byte[]> CommandSamples()
     {
         var users = NewStore(withUsers: true).Auth.Users;
-        foreach (var caller in new[] { default, Caller.Process, Caller.Of(users["root"]), Caller.Of(users["a"]) })
+        foreach (var caller in new[] { default, Caller.Process, Caller.ForUser(users["root"]), Caller.ForUser(users["a"]) })
         {
             var withUsers = (byte)(caller.Kind == CallerKind.User ? 1 : 0);
             foreach (var (kind, type) in s_kinds)
@@ -115,11 +115,11 @@ internal static class StoreTargets
         yield return [0, .. ProcessFields.Encode("transfer", [1, 2]).Span];
     }
 
-    private static byte[] StateOf(KeyValueStore store)
+    private static byte[] SerializeState(KeyValueStore store)
     {
         var sink = new Sink();
         using var capture = store.Capture();
-        while (capture.WriteSome(sink, long.MaxValue))
+        while (capture.WriteNext(sink, long.MaxValue))
         {
         }
 

@@ -18,19 +18,19 @@ internal static class WatchTarget
         "watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Select(request => request.ToByteArray())], static bytes =>
     {
         var request = WatchBase.Parse(bytes);
-        using var ending = new CancellationTokenSource();
+        using var cancellation = new CancellationTokenSource();
         var options = new WatchServiceOptions { FragmentBytes = 10 };
         using var stream = new WatchStream(s_node, s_store.Watches, options, new(), _ => null, new ManualTime());
-        for (var i = 0; i < 2; i++) stream.TakeAsync(request, default).GetAwaiter().GetResult();
+        for (var i = 0; i < 2; i++) stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
 
         // Everything here completes synchronously, so all responses have been sent when SendAsync returns.
         using var output = new WatchOutput(
-            new Client(), PipeWriter.Create(Stream.Null), options.EventMemory, new ManualTime(), ending.Token);
-        var sending = stream.SendAsync(output, ending.Token);
+            new Client(), PipeWriter.Create(Stream.Null), options.EventMemory, new ManualTime(), cancellation.Token);
+        var sending = stream.SendAsync(output, cancellation.Token);
         if (sending.IsFaulted) sending.GetAwaiter().GetResult();
-        ending.Cancel();
+        cancellation.Cancel();
     })
-    { Refusals = [typeof(InvalidProtocolBufferException), typeof(RpcException)] };
+    { ExpectedExceptions = [typeof(InvalidProtocolBufferException), typeof(RpcException)] };
 
     private sealed class Client : IServerStreamWriter<WatchAnswer>
     {

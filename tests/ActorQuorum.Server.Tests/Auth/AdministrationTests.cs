@@ -18,8 +18,8 @@ namespace ActorQuorum.Server.Tests.Auth;
 /// <summary>Access to the client port must not be enough to destroy the cluster.</summary>
 public sealed class AdministrationTests
 {
-    private const string Here = "10.0.0.1";
-    private const string Elsewhere = "10.0.0.9";
+    private const string LocalAddress = "10.0.0.1";
+    private const string RemoteAddress = "10.0.0.9";
     private const string Disarm = "/etcdserverpb.Maintenance/Alarm";
 
     private readonly FakeNode _node = new();
@@ -42,10 +42,10 @@ public sealed class AdministrationTests
         object? request = method.EndsWith("/Alarm", StringComparison.Ordinal)
             ? new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate }
             : null;
-        var refused = Should.Throw<RpcException>(() => _access.Check(request, Call(method, Elsewhere)));
+        var refused = Should.Throw<RpcException>(() => _access.Check(request, Call(method, RemoteAddress)));
         refused.StatusCode.ShouldBe(StatusCode.PermissionDenied);
         refused.Status.Detail.ShouldContain("Run the command there, with only this node in --endpoints, or enable authentication");
-        foreach (var address in (string[])["127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1", Here])
+        foreach (var address in (string[])["127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1", LocalAddress])
             _access.Check(request, Call(method, address));
     }
 
@@ -53,7 +53,7 @@ public sealed class AdministrationTests
     public void Without_users_administrative_calls_forwarded_by_a_local_proxy_are_refused()
     {
         var call = Call("/actorquorum.v1.Solo/Reset", "127.0.0.1");
-        call.GetHttpContext().Request.Headers["X-Forwarded-For"] = Elsewhere;
+        call.GetHttpContext().Request.Headers["X-Forwarded-For"] = RemoteAddress;
         Should.Throw<RpcException>(() => _access.Check(null, call)).StatusCode.ShouldBe(StatusCode.PermissionDenied);
     }
 
@@ -69,17 +69,17 @@ public sealed class AdministrationTests
             ("/etcdserverpb.Maintenance/Alarm", new AlarmRequest()), ("/etcdserverpb.Maintenance/HashKV", new HashKVRequest()),
             ("/etcdserverpb.Maintenance/Defragment", new DefragmentRequest()),
         ];
-        foreach (var (method, request) in calls) _access.Check(request, Call(method, Elsewhere));
+        foreach (var (method, request) in calls) _access.Check(request, Call(method, RemoteAddress));
     }
 
     [Fact]
     public async Task Without_users_members_can_only_be_changed_on_a_members_machine()
     {
         var service = new ClusterService(_node, _access);
-        (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, Call("", Elsewhere))))
+        (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, Call("", RemoteAddress))))
             .StatusCode.ShouldBe(StatusCode.PermissionDenied);
-        (await service.MemberList(new(), Call("", Elsewhere))).Members.Count.ShouldBe(2);
-        (await service.MemberRemove(new() { ID = 0xB2 }, Call("", Here))).Members.Count.ShouldBe(1);
+        (await service.MemberList(new(), Call("", RemoteAddress))).Members.Count.ShouldBe(2);
+        (await service.MemberRemove(new() { ID = 0xB2 }, Call("", LocalAddress))).Members.Count.ShouldBe(1);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class AdministrationTests
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = ByteString.CopyFrom(1) });
         var token = _access.Tokens.Issue(_access.State, _access.State.Users["root"]);
 
-        _access.Check(null, Call("/actorquorum.v1.Solo/Reset", Elsewhere, token));
+        _access.Check(null, Call("/actorquorum.v1.Solo/Reset", RemoteAddress, token));
         Should.Throw<RpcException>(() => _access.Check(null, Call("/actorquorum.v1.Solo/Reset", "127.0.0.1")));
     }
 
@@ -132,7 +132,7 @@ public sealed class AdministrationTests
     {
         var http = new DefaultHttpContext
         {
-            Connection = { RemoteIpAddress = IPAddress.Parse(from), LocalIpAddress = IPAddress.Parse(Here) },
+            Connection = { RemoteIpAddress = IPAddress.Parse(from), LocalIpAddress = IPAddress.Parse(LocalAddress) },
         };
         if (token is not null) http.Request.Headers.Authorization = token;
         return new(http, method, DateTime.MaxValue, CancellationToken.None);

@@ -83,8 +83,8 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     public async Task A_token_is_found_in_every_header_that_clients_use(string header, string prefix)
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
-        _access.CallerOf(Context("/", header, prefix + TokenOf("alice"))).User.ShouldBe("alice");
-        Should.Throw<RpcException>(() => _access.CallerOf(Context("/", header, prefix + "x"))).Status
+        _access.GetCaller(Context("/", header, prefix + IssueToken("alice"))).User.ShouldBe("alice");
+        Should.Throw<RpcException>(() => _access.GetCaller(Context("/", header, prefix + "x"))).Status
             .ShouldBe(new Status(StatusCode.Unauthenticated, "etcdserver: invalid auth token"));
     }
 
@@ -94,14 +94,14 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var anonymous = Context("/");
         anonymous.GetHttpContext().Features.Set(new CertificateUser("alice"));
-        _access.CallerOf(anonymous).ShouldBe(Caller.Of(_access.State.Users["alice"]));
+        _access.GetCaller(anonymous).ShouldBe(Caller.ForUser(_access.State.Users["alice"]));
 
         var loggedIn = As("root");
         loggedIn.GetHttpContext().Features.Set(new CertificateUser("alice"));
-        _access.CallerOf(loggedIn).User.ShouldBe("root");
+        _access.GetCaller(loggedIn).User.ShouldBe("root");
 
         anonymous.GetHttpContext().Features.Set(new CertificateUser("nobody"));
-        Should.Throw<RpcException>(() => _access.CallerOf(anonymous)).Status.Detail.ShouldBe(Denied);
+        Should.Throw<RpcException>(() => _access.GetCaller(anonymous)).Status.Detail.ShouldBe(Denied);
     }
 
     [Fact]
@@ -110,10 +110,10 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     {
         await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n" });
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
-        var (alice, bob) = (TokenOf("alice"), TokenOf("bob\n"));
+        var (alice, bob) = (IssueToken("alice"), IssueToken("bob\n"));
         await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
         await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "bob\n" });
-        void Call(string token) => Should.Throw<RpcException>(() => _access.CallerOf(Context("/", "authorization", token)))
+        void Call(string token) => Should.Throw<RpcException>(() => _access.GetCaller(Context("/", "authorization", token)))
             .StatusCode.ShouldBe(StatusCode.Unauthenticated);
         for (var i = 0; i < 100; i++) Call(alice);
         Call(bob);
@@ -135,7 +135,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         {
             var call = Context("/");
             call.GetHttpContext().Features.Set(new CertificateUser($"user{i}"));
-            Should.Throw<RpcException>(() => _access.CallerOf(call));
+            Should.Throw<RpcException>(() => _access.GetCaller(call));
         }
 
         _log.Lines.Count.ShouldBe(20);
@@ -147,7 +147,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     public async Task A_header_name_that_is_invalid_in_gRPC_is_ignored(string name)
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
-        _access.CallerOf(Context("/", name, "1")).ShouldBe(default);
+        _access.GetCaller(Context("/", name, "1")).ShouldBe(default);
     }
 
     [Fact]
@@ -162,7 +162,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         var service = new AuthService(_node, _access, passwords);
 
         var login = await service.Authenticate(new() { Name = "alice", Password = "apple" }, As(""));
-        _access.CallerOf(Context("/", "authorization", login.Token)).User.ShouldBe("alice");
+        _access.GetCaller(Context("/", "authorization", login.Token)).User.ShouldBe("alice");
         (await Should.ThrowAsync<RpcException>(() => service.Authenticate(new() { Name = "alice", Password = "pear" }, As("")))).StatusCode
             .ShouldBe(StatusCode.InvalidArgument);
     }
@@ -198,10 +198,10 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     private async Task ChangeAsync(AuthChange change) =>
         (await _node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process))).Error.ShouldBeNull();
 
-    private string TokenOf(string user) => _access.Tokens.Issue(_access.State, _access.State.Users[user]);
+    private string IssueToken(string user) => _access.Tokens.Issue(_access.State, _access.State.Users[user]);
 
     private GatewayCallContext As(string user, string method = "") =>
-        user.Length == 0 ? Context(method) : Context(method, "authorization", TokenOf(user));
+        user.Length == 0 ? Context(method) : Context(method, "authorization", IssueToken(user));
 
     private static GatewayCallContext Context(string method, string header = "", string value = "")
     {

@@ -9,12 +9,12 @@ public sealed class PasswordQueueTests
     public async Task Concurrent_hashes_and_waiting_callers_are_limited()
     {
         using var queue = new PasswordQueue();
-        using var free = new ManualResetEventSlim();
-        var (running, most) = (0, 0);
+        using var release = new ManualResetEventSlim();
+        var (running, maxRunning) = (0, 0);
         int Work()
         {
-            most = Math.Max(most, Interlocked.Increment(ref running));
-            free.Wait();
+            maxRunning = Math.Max(maxRunning, Interlocked.Increment(ref running));
+            release.Wait();
             return Interlocked.Decrement(ref running);
         }
 
@@ -22,9 +22,9 @@ public sealed class PasswordQueueTests
         var refused = await Should.ThrowAsync<RpcException>(() => queue.RunAsync(Work, CancellationToken.None));
         refused.Status.ShouldBe(new Status(StatusCode.ResourceExhausted, "etcdserver: too many requests"));
 
-        free.Set();
+        release.Set();
         await Task.WhenAll(accepted);
-        most.ShouldBeInRange(1, Math.Max(1, Environment.ProcessorCount / 2));
+        maxRunning.ShouldBeInRange(1, Math.Max(1, Environment.ProcessorCount / 2));
         (await queue.RunAsync(() => 5, CancellationToken.None)).ShouldBe(5);
     }
 
@@ -32,13 +32,13 @@ public sealed class PasswordQueueTests
     public async Task A_cancelled_caller_leaves_the_queue()
     {
         using var queue = new PasswordQueue();
-        using var free = new ManualResetEventSlim();
+        using var release = new ManualResetEventSlim();
         var busy = Enumerable.Range(0, Environment.ProcessorCount)
-            .Select(_ => queue.RunAsync(() => free.Wait(Timeout.Infinite), CancellationToken.None))
+            .Select(_ => queue.RunAsync(() => release.Wait(Timeout.Infinite), CancellationToken.None))
             .ToList();
         for (var i = 0; i < PasswordQueue.Limit * 2; i++)
             await Should.ThrowAsync<OperationCanceledException>(() => queue.RunAsync(() => 1, new CancellationToken(canceled: true)));
-        free.Set();
+        release.Set();
         await Task.WhenAll(busy);
     }
 }

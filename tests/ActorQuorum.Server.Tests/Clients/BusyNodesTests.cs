@@ -9,12 +9,12 @@ public sealed class BusyNodesTests
     {
         await using var one = await ServerRig.OpenAsync();
         await using var other = await ServerRig.OpenAsync();
-        (one.Node.Holds, other.Node.Holds) = (true, true);
+        (one.Node.BlocksRequests, other.Node.BlocksRequests) = (true, true);
         using var client = new QuorumClient(one.Server.Address, other.Server.Address);
         var put = client.Store.PutAsync("a", "1");
-        await Eventually.ShouldBeAsync(() => one.Node.Held > 0 && other.Node.Held > 0, "both were asked");
+        await Eventually.ShouldBeAsync(() => one.Node.BlockedCount > 0 && other.Node.BlockedCount > 0, "both were asked");
 
-        (one.Node.Holds, other.Node.Holds) = (false, false);
+        (one.Node.BlocksRequests, other.Node.BlocksRequests) = (false, false);
 
         (await put.InTime()).ShouldBe(2);
     }

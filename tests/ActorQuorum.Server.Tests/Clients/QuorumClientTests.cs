@@ -10,17 +10,17 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
 {
     // Long enough for a machine that stalls for a few seconds.
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan s_longer = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_longerThanTimeToLive = TimeSpan.FromSeconds(10);
 
     private readonly List<EtcdServer> _servers = [];
-    private OwnCluster _cluster = null!;
+    private InMemoryCluster _cluster = null!;
     private QuorumClient _client = null!;
 
     private QuorumStore Store => _client.Store;
 
     public async Task InitializeAsync()
     {
-        _cluster = await OwnCluster.StartAsync(3);
+        _cluster = await InMemoryCluster.StartAsync(3);
         await _cluster.LeaderAsync();
         foreach (var node in _cluster.Nodes) _servers.Add(await ServerRig.StartAsync(node, "127.0.0.1:0"));
         _client = new([.. _servers.Select(server => server.Address)]);
@@ -82,17 +82,17 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     public async Task A_lock_survives_failover_to_another_node()
     {
         await using var locks = new QuorumLocks(Store, new() { TimeToLive = s_timeToLive });
-        await using var others = new QuorumLocks(_cluster["n3"].Store);
-        var held = await locks.AcquireAsync("a").InTime();
+        await using var otherLocks = new QuorumLocks(_cluster["n3"].Store);
+        var firstLock = await locks.AcquireAsync("a").InTime();
         await _servers[0].DisposeAsync();
         await _servers[1].DisposeAsync();
-        (await others.TryAcquireAsync("a", s_longer).InTime()).ShouldBeNull();
-        held.IsHeld.ShouldBeTrue();
+        (await otherLocks.TryAcquireAsync("a", s_longerThanTimeToLive).InTime()).ShouldBeNull();
+        firstLock.IsHeld.ShouldBeTrue();
 
-        var waiting = others.AcquireAsync("a");
-        (await held.ReleaseAsync().InTime()).ShouldBeTrue();
+        var waiting = otherLocks.AcquireAsync("a");
+        (await firstLock.ReleaseAsync().InTime()).ShouldBeTrue();
         await using var next = await waiting.InTime();
-        next.FencingToken.ShouldBeGreaterThan(held.FencingToken);
+        next.FencingToken.ShouldBeGreaterThan(firstLock.FencingToken);
     }
 
     /// <summary>A hung node still accepts connections and requests, like a process stopped with SIGSTOP.</summary>
@@ -102,11 +102,11 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         await using var node = new HangingServer(_servers[0].Address);
         using var client = new QuorumClient(node.Address, _servers[1].Address, _servers[2].Address);
         await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = s_timeToLive });
-        await using var others = new QuorumLocks(_cluster["n3"].Store);
-        var held = await locks.AcquireAsync("a").InTime();
+        await using var otherLocks = new QuorumLocks(_cluster["n3"].Store);
+        var firstLock = await locks.AcquireAsync("a").InTime();
         node.Hang();
-        (await others.TryAcquireAsync("a", s_longer).InTime()).ShouldBeNull();
-        held.IsHeld.ShouldBeTrue();
+        (await otherLocks.TryAcquireAsync("a", s_longerThanTimeToLive).InTime()).ShouldBeNull();
+        firstLock.IsHeld.ShouldBeTrue();
     }
 
     [Fact]

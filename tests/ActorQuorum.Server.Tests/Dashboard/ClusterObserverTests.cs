@@ -12,7 +12,7 @@ namespace ActorQuorum.Server.Tests.Dashboard;
 public sealed class ClusterObserverTests
 {
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
-    private static readonly MemberId s_nobody = MemberId.None;
+    private static readonly MemberId s_noLeader = MemberId.None;
 
     private readonly ClusterObserver _observer = new();
     private TimeSpan _now = s_second;
@@ -47,7 +47,7 @@ public sealed class ClusterObserverTests
     [Fact]
     public void A_node_without_a_quorum_reports_how_many_members_are_needed()
     {
-        var overview = Observe(s_nobody, Up(1), Down(2), Down(3));
+        var overview = Observe(s_noLeader, Up(1), Down(2), Down(3));
         (overview.Health, overview.Headline).ShouldBe((Health.Bad, "No quorum"));
         overview.Explanation.ShouldStartWith("1 of 3 voting members can be reached from here, and 2 are needed.");
         overview.Notices.Select(notice => notice.Problem)
@@ -57,26 +57,26 @@ public sealed class ClusterObserverTests
     [Fact]
     public void A_missing_leader_is_reported_as_an_election_at_first_and_later_as_a_fault()
     {
-        Observe(s_nobody, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
+        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
         _now += TimeSpan.FromSeconds(6);
-        Observe(s_nobody, Up(1), Up(2), Up(3)).Headline.ShouldBe("No leader");
+        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("No leader");
         Observe(Leader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Healthy");
-        Observe(s_nobody, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
+        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
     }
 
     [Fact]
     public void The_first_start_waits_for_all_members() =>
-        Observe(s_nobody, Up(1, summary => summary with { CanVote = false }), Down(2)).Headline.ShouldBe("Waiting for all members");
+        Observe(s_noLeader, Up(1, summary => summary with { CanVote = false }), Down(2)).Headline.ShouldBe("Waiting for all members");
 
     [Fact]
     public void A_removed_node_reports_its_removal() =>
-        Observe(s_nobody, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
+        Observe(s_noLeader, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
 
     [Fact]
     public void An_alarm_comes_first_with_its_remedy()
     {
         var alarms = new AlarmSet([], [new(AlarmType.Nospace, 2)]);
-        var overview = _observer.Observe(StatusOf(Leader), new([Up(1), Up(2), Down(3)], alarms), _now);
+        var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), Up(2), Down(3)], alarms), _now);
         (overview.Health, overview.Headline).ShouldBe((Health.Bad, "Clients are refused"));
         overview.Notices[0].Problem.ShouldBe("n2 has no space left. Writes are refused.");
         overview.Notices[0].Remedy.ShouldStartWith("Free space on its disk");
@@ -122,7 +122,7 @@ public sealed class ClusterObserverTests
     {
         ElectionRecord won = new(7, Leader, s_second, ElectionCause.LeaderSilent, new(2), s_second);
         ElectionRecord heard = new(7, Leader, default, ElectionCause.Unknown, default, default);
-        ElectionRecord lost = new(6, s_nobody, 2 * s_second, ElectionCause.NoLeader, default, default);
+        ElectionRecord lost = new(6, s_noLeader, 2 * s_second, ElectionCause.NoLeader, default, default);
         var overview = Observe(Leader, Up(1, With(won)), Up(2, With(heard, lost)), Up(3, With(heard)));
         overview.Elections.ShouldBe(
         [
@@ -137,21 +137,21 @@ public sealed class ClusterObserverTests
 
     private static MemberId Leader => new(1);
 
-    private static MemberInfo InfoOf(int number) => new(new((ulong)number), $"n{number}", $"n{number}:1", $"n{number}:2");
+    private static MemberInfo CreateInfo(int number) => new(new((ulong)number), $"n{number}", $"n{number}:1", $"n{number}:2");
 
-    private static SurveyedMember Down(int number) => new(InfoOf(number), IsConnected: false, null);
+    private static SurveyedMember Down(int number) => new(CreateInfo(number), IsConnected: false, null);
 
-    private static SurveyedMember Silent(int number) => new(InfoOf(number), IsConnected: true, null);
+    private static SurveyedMember Silent(int number) => new(CreateInfo(number), IsConnected: true, null);
 
-    private static NodeStatus StatusOf(MemberId leader) =>
-        new() { ClusterId = 1, Self = InfoOf(1), Members = [], Leader = leader, Term = 7 };
+    private static NodeStatus CreateStatus(MemberId leader) =>
+        new() { ClusterId = 1, Self = CreateInfo(1), Members = [], Leader = leader, Term = 7 };
 
     private SurveyedMember Up(int number) => Up(number, summary => summary);
 
     private SurveyedMember Up(int number, Func<NodeSummary, NodeSummary> change)
     {
         var counts = ImmutableArray.Create(new long[DurationBuckets.Seconds.Length + 1]);
-        return new(InfoOf(number), IsConnected: true, change(new()
+        return new(CreateInfo(number), IsConnected: true, change(new()
         {
             Version = "1", CanVote = true, Uptime = _now, StateQuotaBytes = long.MaxValue, WriteDurations = counts, FlushDurations = counts,
         }));
@@ -159,7 +159,7 @@ public sealed class ClusterObserverTests
 
     private ClusterOverview Observe(MemberId leader, params ImmutableArray<SurveyedMember> members)
     {
-        var overview = _observer.Observe(StatusOf(leader), new(members, AlarmSet.None), _now);
+        var overview = _observer.Observe(CreateStatus(leader), new(members, AlarmSet.None), _now);
         _now += s_second;
         return overview;
     }

@@ -14,7 +14,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task Every_member_shows_the_whole_cluster()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         foreach (var node in cluster.Nodes)
         {
@@ -33,7 +33,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task A_node_without_a_quorum_still_responds()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         await cluster.LeaderAsync();
         await cluster["n2"].StopAsync();
         await cluster["n3"].StopAsync();
@@ -46,7 +46,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task An_anonymous_stream_ends_when_authentication_is_enabled()
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
         await using var server = await ServerRig.StartAsync(cluster["n1"], "127.0.0.1:0");
         using var client = new JsonClient(server.Address);
@@ -75,7 +75,7 @@ public sealed class OverviewServiceTests
         private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
         private StreamReader? _lines;
 
-        public async Task<ClusterOverview> ReadUntilAsync(Func<ClusterOverview, bool> isWanted)
+        public async Task<ClusterOverview> ReadUntilAsync(Func<ClusterOverview, bool> predicate)
         {
             if (_lines is null)
             {
@@ -93,7 +93,7 @@ public sealed class OverviewServiceTests
                 using var json = JsonDocument.Parse(line);
                 if (!json.RootElement.TryGetProperty("result", out var result)) throw new InvalidOperationException(line);
                 var overview = ClusterOverview.Parser.ParseJson(result.GetRawText());
-                if (isWanted(overview)) return overview;
+                if (predicate(overview)) return overview;
             }
         }
 

@@ -10,15 +10,15 @@ namespace ActorQuorum.Server.Tests.Etcd;
 internal sealed class FakeSnapshots
 {
     private readonly MemoryFiles _files = new();
-    private readonly List<SnapshotExport> _out = [];
+    private readonly List<SnapshotExport> _openExports = [];
 
     public byte[] Bytes { get; set; } = [.. Enumerable.Range(0, 5 << 20).Select(i => (byte)(i * 7))];
 
-    public IReadOnlyList<SnapshotExport> Out
+    public IReadOnlyList<SnapshotExport> OpenExports
     {
         get
         {
-            lock (_out) return [.. _out];
+            lock (_openExports) return [.. _openExports];
         }
     }
 
@@ -28,14 +28,14 @@ internal sealed class FakeSnapshots
         _files.Delete(Name);
         var file = _files.Open(Name, create: true);
         file.Append(Bytes);
-        var head = new SnapshotHead(1, 0, new SnapshotMetadata(9, 3, Membership.Empty, []), DateTimeOffset.UnixEpoch);
-        var export = new SnapshotExport(new SnapshotFile(Name, head, Bytes.Length), file, Ended);
-        lock (_out) _out.Add(export);
+        var head = new SnapshotHeader(1, 0, new SnapshotMetadata(9, 3, Membership.Empty, []), DateTimeOffset.UnixEpoch);
+        var export = new SnapshotExport(new SnapshotFile(Name, head, Bytes.Length), file, OnReleased);
+        lock (_openExports) _openExports.Add(export);
         return export;
     }
 
-    private void Ended(SnapshotExport export)
+    private void OnReleased(SnapshotExport export)
     {
-        lock (_out) _out.Remove(export).ShouldBeTrue("an export is released only once");
+        lock (_openExports) _openExports.Remove(export).ShouldBeTrue("an export is released only once");
     }
 }

@@ -92,18 +92,18 @@ public sealed class KeyValueServiceTests
     public async Task An_invalid_request_is_refused_before_it_reaches_the_node()
     {
         await using var rig = await ServerRig.OpenAsync();
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(
             ServerRig.Put, new PutRequest { Key = s_key, Value = s_key, IgnoreValue = true }, "etcdserver: value is provided");
-        await RefusedAsync(ServerRig.Put, new PutRequest { Key = s_key, Lease = 5, IgnoreLease = true }, "etcdserver: lease is provided");
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(ServerRig.Put, new PutRequest { Key = s_key, Lease = 5, IgnoreLease = true }, "etcdserver: lease is provided");
+        await ShouldBeRefusedAsync(
             ServerRig.Range, new RangeRequest { Key = s_key, SortTarget = (RangeRequest.Types.SortTarget)5 },
             "etcdserver: invalid sort option");
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(
             ServerRig.Put, new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[3 << 19]) },
             "etcdserver: request is too large");
         rig.Node.Requests.ShouldBe(0);
 
-        async Task RefusedAsync(string path, IMessage request, string error)
+        async Task ShouldBeRefusedAsync(string path, IMessage request, string error)
         {
             var reply = await rig.Client.CallAsync(path, request);
             (reply.Code, reply.Message).ShouldBe((3, error));

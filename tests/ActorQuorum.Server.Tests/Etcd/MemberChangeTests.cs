@@ -65,8 +65,8 @@ public sealed class MemberChangeTests
     public async Task An_invalid_URL_gets_the_same_error_as_in_etcd(string url)
     {
         await using var rig = await ServerRig.OpenAsync();
-        await RefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { url } }, 3, BadUrls);
-        await RefusedAsync(rig, Update, new MemberUpdateRequest { ID = 0xB2, PeerURLs = { url } }, 3, BadUrls);
+        await ShouldBeRefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { url } }, 3, BadUrls);
+        await ShouldBeRefusedAsync(rig, Update, new MemberUpdateRequest { ID = 0xB2, PeerURLs = { url } }, 3, BadUrls);
         rig.Node.Requests.ShouldBe(0);
     }
 
@@ -74,13 +74,13 @@ public sealed class MemberChangeTests
     public async Task Invalid_names_and_a_wrong_number_of_addresses_are_refused()
     {
         await using var rig = await ServerRig.OpenAsync();
-        await RefusedAsync(rig, Add, new MemberAddRequest(), 3, BadUrls);
-        await RefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://a:1", "http://b:1" } }, 3, BadUrls);
-        await RefusedAsync(rig, Add, new MemberAddRequest { Name = "no name", PeerURLs = { "http://a:1" } }, 3, BadUrls);
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(rig, Add, new MemberAddRequest(), 3, BadUrls);
+        await ShouldBeRefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://a:1", "http://b:1" } }, 3, BadUrls);
+        await ShouldBeRefusedAsync(rig, Add, new MemberAddRequest { Name = "no name", PeerURLs = { "http://a:1" } }, 3, BadUrls);
+        await ShouldBeRefusedAsync(
             rig, Add, new MemberAddRequest { Name = "n3", PeerURLs = { "http://a:1" }, Others = { new AddedMember { Name = "n4" } } },
             3, BadUrls);
-        await RefusedAsync(rig, Update, new MemberUpdateRequest { ID = 0xB2 }, 3, BadUrls);
+        await ShouldBeRefusedAsync(rig, Update, new MemberUpdateRequest { ID = 0xB2 }, 3, BadUrls);
         rig.Node.Requests.ShouldBe(0);
     }
 
@@ -95,10 +95,10 @@ public sealed class MemberChangeTests
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new QuorumException(error, "for the log");
-        await RefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://127.0.0.1:7103" } }, code, text);
-        await RefusedAsync(rig, Promote, new MemberPromoteRequest { ID = 1 }, code, text);
-        await RefusedAsync(rig, Remove, new MemberRemoveRequest { ID = 1 }, code, text);
-        await RefusedAsync(rig, Update, new MemberUpdateRequest { ID = 1, PeerURLs = { "http://127.0.0.1:7103" } }, code, text);
+        await ShouldBeRefusedAsync(rig, Add, new MemberAddRequest { PeerURLs = { "http://127.0.0.1:7103" } }, code, text);
+        await ShouldBeRefusedAsync(rig, Promote, new MemberPromoteRequest { ID = 1 }, code, text);
+        await ShouldBeRefusedAsync(rig, Remove, new MemberRemoveRequest { ID = 1 }, code, text);
+        await ShouldBeRefusedAsync(rig, Update, new MemberUpdateRequest { ID = 1, PeerURLs = { "http://127.0.0.1:7103" } }, code, text);
 
         using var http = new HttpClient();
         using var body = new StringContent("{\"ID\":\"1\"}");
@@ -119,7 +119,7 @@ public sealed class MemberChangeTests
     private static async Task<T> CallAsync<T>(ServerRig rig, string method, IMessage request, MessageParser<T> parser)
         where T : IMessage<T> => (await rig.Client.CallAsync(method, request)).Read(parser);
 
-    private static async Task RefusedAsync(ServerRig rig, string method, IMessage request, int code, string text)
+    private static async Task ShouldBeRefusedAsync(ServerRig rig, string method, IMessage request, int code, string text)
     {
         var reply = await rig.Client.CallAsync(method, request);
         (reply.Code, reply.Message).ShouldBe((code, text));

@@ -24,7 +24,7 @@ public sealed class SnapshotStreamTests
         reply.Code.ShouldBe(0, reply.Message);
         var bytes = new MemoryStream();
         var left = ulong.MaxValue;
-        foreach (var piece in Pieces(reply.Body))
+        foreach (var piece in ParseChunks(reply.Body))
         {
             piece.Blob.WriteTo(bytes);
             (left = piece.RemainingBytes).ShouldBe((ulong)(rig.Node.Snapshots.Bytes.Length - bytes.Length));
@@ -32,7 +32,7 @@ public sealed class SnapshotStreamTests
 
         left.ShouldBe(0UL);
         bytes.ToArray().AsSpan().SequenceEqual(rig.Node.Snapshots.Bytes).ShouldBeTrue();
-        await WaitForScriptsAsync(rig);
+        await WaitForReleaseAsync(rig);
     }
 
     [Fact]
@@ -41,13 +41,13 @@ public sealed class SnapshotStreamTests
         await using var rig = await ServerRig.OpenAsync(time: _time);
         using var client = new HttpClient();
         using var response = await BeginAsync(client, rig);
-        rig.Node.Snapshots.Out.Count.ShouldBe(1, "five megabytes do not fit into the buffers of the connection");
+        rig.Node.Snapshots.OpenExports.Count.ShouldBe(1, "five megabytes do not fit into the buffers of the connection");
         await Eventually.ShouldBeAsync(
             () =>
             {
                 // The buffers may still accept data, which restarts the timeout.
                 _time.Advance(s_timeout);
-                return rig.Node.Snapshots.Out.Count == 0;
+                return rig.Node.Snapshots.OpenExports.Count == 0;
             },
             "its snapshot is released");
         await Should.ThrowAsync<HttpRequestException>(() => response.Content.ReadAsByteArrayAsync());
@@ -60,7 +60,7 @@ public sealed class SnapshotStreamTests
         using var client = new HttpClient();
         var response = await BeginAsync(client, rig);
         response.Dispose();
-        await WaitForScriptsAsync(rig);
+        await WaitForReleaseAsync(rig);
     }
 
     [Fact]
@@ -69,8 +69,8 @@ public sealed class SnapshotStreamTests
         await using var rig = await ServerRig.OpenAsync(time: _time);
         using var client = new HttpClient();
         using var response = await BeginAsync(client, rig);
-        rig.Node.Snapshots.Out[0].End("the disk of n1 has no room");
-        await WaitForScriptsAsync(rig);
+        rig.Node.Snapshots.OpenExports[0].Abort("the disk of n1 has no room");
+        await WaitForReleaseAsync(rig);
         var bytes = await response.Content.ReadAsByteArrayAsync();
         bytes.Length.ShouldBeLessThan(rig.Node.Snapshots.Bytes.Length);
         response.TrailingHeaders.GetValues("grpc-status").ShouldBe(["8"]);
@@ -90,11 +90,11 @@ public sealed class SnapshotStreamTests
     public async Task A_client_can_cancel_while_the_snapshot_is_being_written()
     {
         await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Holds = true;
-        using var gone = new CancellationTokenSource();
-        var call = rig.Client.CallAsync(Snapshot, new SnapshotRequest(), gone.Token);
+        rig.Node.BlocksRequests = true;
+        using var cancellation = new CancellationTokenSource();
+        var call = rig.Client.CallAsync(Snapshot, new SnapshotRequest(), cancellation.Token);
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call waits");
-        await gone.CancelAsync();
+        await cancellation.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => call);
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the export is cancelled");
     }
@@ -113,7 +113,7 @@ public sealed class SnapshotStreamTests
         }
 
         await sending.InTime();
-        snapshots.Out.ShouldBeEmpty();
+        snapshots.OpenExports.ShouldBeEmpty();
     }
 
     [Fact]
@@ -123,13 +123,13 @@ public sealed class SnapshotStreamTests
         var client = new SlowClient();
         var sending = SendAsync(snapshots, client);
         await client.TakeAsync();
-        await client.IsOfferedAsync();
+        await client.WaitForChunkAsync();
         _time.Advance(s_timeout - TimeSpan.FromSeconds(1));
         sending.IsCompleted.ShouldBeFalse();
-        snapshots.Out.Count.ShouldBe(1);
+        snapshots.OpenExports.Count.ShouldBe(1);
         _time.Advance(TimeSpan.FromSeconds(1));
         (await Should.ThrowAsync<StalledClientException>(() => sending.InTime())).Message.ShouldContain("for 30 s");
-        snapshots.Out.ShouldBeEmpty();
+        snapshots.OpenExports.ShouldBeEmpty();
     }
 
     [Fact]
@@ -138,10 +138,10 @@ public sealed class SnapshotStreamTests
         var snapshots = new FakeSnapshots();
         var client = new SlowClient();
         var sending = SendAsync(snapshots, client);
-        await client.IsOfferedAsync();
-        snapshots.Out[0].End("the disk of n1 has no room");
+        await client.WaitForChunkAsync();
+        snapshots.OpenExports[0].Abort("the disk of n1 has no room");
         (await Should.ThrowAsync<QuorumException>(() => sending.InTime())).Message.ShouldBe("the disk of n1 has no room");
-        snapshots.Out.ShouldBeEmpty();
+        snapshots.OpenExports.ShouldBeEmpty();
     }
 
     private Task SendAsync(FakeSnapshots snapshots, SlowClient client) =>
@@ -160,7 +160,7 @@ public sealed class SnapshotStreamTests
         return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 
-    private static IEnumerable<SnapshotResponse> Pieces(byte[] body)
+    private static IEnumerable<SnapshotResponse> ParseChunks(byte[] body)
     {
         for (var at = 0; at < body.Length;)
         {
@@ -170,8 +170,8 @@ public sealed class SnapshotStreamTests
         }
     }
 
-    private static Task WaitForScriptsAsync(ServerRig rig) =>
-        Eventually.ShouldBeAsync(() => rig.Node.Snapshots.Out.Count == 0, "the snapshot is released");
+    private static Task WaitForReleaseAsync(ServerRig rig) =>
+        Eventually.ShouldBeAsync(() => rig.Node.Snapshots.OpenExports.Count == 0, "the snapshot is released");
 
     /// <summary>A client that reads one chunk for each call to <see cref="TakeAsync"/>.</summary>
     private sealed class SlowClient : IAsyncStreamWriter<SnapshotResponse>
@@ -188,7 +188,7 @@ public sealed class SnapshotStreamTests
             return taken.Task;
         }
 
-        public Task<bool> IsOfferedAsync() => _offered.Reader.WaitToReadAsync().AsTask().InTime();
+        public Task<bool> WaitForChunkAsync() => _offered.Reader.WaitToReadAsync().AsTask().InTime();
 
         public async Task<SnapshotResponse> TakeAsync()
         {

@@ -50,16 +50,16 @@ public sealed class TxnServiceTests
     public async Task A_transaction_that_only_reads_is_a_linearizable_query_by_default()
     {
         await using var rig = await ServerRig.OpenAsync();
-        (await AskedForAsync(new TxnRequest())).ShouldBe(Consistency.Linearizable);
-        (await AskedForAsync(new TxnRequest { Success = { s_get } })).ShouldBe(Consistency.Linearizable);
-        (await AskedForAsync(new TxnRequest { Success = { s_stale }, Failure = { s_get } })).ShouldBe(Consistency.Linearizable);
-        (await AskedForAsync(Nested(s_get))).ShouldBe(Consistency.Linearizable);
-        (await AskedForAsync(new TxnRequest { Success = { s_stale }, Failure = { s_stale } })).ShouldBe(Consistency.Serializable);
-        (await AskedForAsync(Nested(s_stale))).ShouldBe(Consistency.Serializable);
-        (await AskedForAsync(new TxnRequest { Success = { s_get } })).ShouldBe(Consistency.Linearizable);
+        (await GetConsistencyAsync(new TxnRequest())).ShouldBe(Consistency.Linearizable);
+        (await GetConsistencyAsync(new TxnRequest { Success = { s_get } })).ShouldBe(Consistency.Linearizable);
+        (await GetConsistencyAsync(new TxnRequest { Success = { s_stale }, Failure = { s_get } })).ShouldBe(Consistency.Linearizable);
+        (await GetConsistencyAsync(Nested(s_get))).ShouldBe(Consistency.Linearizable);
+        (await GetConsistencyAsync(new TxnRequest { Success = { s_stale }, Failure = { s_stale } })).ShouldBe(Consistency.Serializable);
+        (await GetConsistencyAsync(Nested(s_stale))).ShouldBe(Consistency.Serializable);
+        (await GetConsistencyAsync(new TxnRequest { Success = { s_get } })).ShouldBe(Consistency.Linearizable);
         rig.Node.Status.AppliedIndex.ShouldBe(0, "nothing was logged");
 
-        async Task<Consistency?> AskedForAsync(TxnRequest txn)
+        async Task<Consistency?> GetConsistencyAsync(TxnRequest txn)
         {
             (await rig.Client.CallAsync(ServerRig.Txn, txn)).Code.ShouldBe(0);
             return rig.Node.LastConsistency;
@@ -70,14 +70,14 @@ public sealed class TxnServiceTests
     public async Task An_invalid_transaction_is_refused_before_it_reaches_the_node()
     {
         await using var rig = await ServerRig.OpenAsync();
-        await RefusedAsync(new TxnRequest { Success = { s_put, s_put } }, "etcdserver: duplicate key given in txn request");
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(new TxnRequest { Success = { s_put, s_put } }, "etcdserver: duplicate key given in txn request");
+        await ShouldBeRefusedAsync(
             new TxnRequest { Success = { Enumerable.Repeat(s_get, 129) } }, "etcdserver: too many operations in txn request");
-        await RefusedAsync(new TxnRequest { Success = { new RequestOp() } }, "etcdserver: key not found");
-        await RefusedAsync(new TxnRequest { Compare = { new Compare() } }, "etcdserver: key is not provided");
+        await ShouldBeRefusedAsync(new TxnRequest { Success = { new RequestOp() } }, "etcdserver: key not found");
+        await ShouldBeRefusedAsync(new TxnRequest { Compare = { new Compare() } }, "etcdserver: key is not provided");
         rig.Node.Requests.ShouldBe(0);
 
-        async Task RefusedAsync(TxnRequest txn, string error)
+        async Task ShouldBeRefusedAsync(TxnRequest txn, string error)
         {
             var reply = await rig.Client.CallAsync(ServerRig.Txn, txn);
             (reply.Code, reply.Message).ShouldBe((3, error));

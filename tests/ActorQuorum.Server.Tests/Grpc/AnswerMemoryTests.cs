@@ -56,7 +56,7 @@ public sealed class AnswerMemoryTests
             () =>
             {
                 // The timer may not have started yet.
-                _time.Advance(SlowClients.Timeout);
+                _time.Advance(SlowClientGuard.Timeout);
                 return stalled.Reset == 1;
             },
             "the call is ended");
@@ -72,10 +72,10 @@ public sealed class AnswerMemoryTests
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > ValueBytes, "the answer waits");
         while (slow.Received < ValueBytes)
         {
-            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(SlowClients.Timeout), "the server waits for the client");
-            _time.Advance(SlowClients.Timeout - TimeSpan.FromSeconds(1));
+            await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(SlowClientGuard.Timeout), "the server waits for the client");
+            _time.Advance(SlowClientGuard.Timeout - TimeSpan.FromSeconds(1));
             var received = slow.Received;
-            await slow.TakeAsync(stream: 1, sizeBytes: 64 << 10);
+            await slow.OpenWindowAsync(stream: 1, sizeBytes: 64 << 10);
             await Eventually.ShouldBeAsync(() => slow.Received >= Math.Min(received + (64 << 10), ValueBytes), "the next chunk arrives");
         }
 
@@ -105,7 +105,7 @@ public sealed class AnswerMemoryTests
     {
         var budget = new MemoryBudget(limitBytes: 50_000);
         var call = new GatewayCallContext(new DefaultHttpContext(), ServerRig.Range, DateTime.MaxValue, CancellationToken.None);
-        var refused = Should.Throw<RpcException>(() => new AnswerMemory(budget).Hold(sizeBytes, call, Refusal.AnswerLost));
+        var refused = Should.Throw<RpcException>(() => new AnswerMemory(budget).Reserve(sizeBytes, call, Refusal.AnswerLost));
         ((int)refused.StatusCode, refused.Status.Detail, budget.TakenBytes).ShouldBe((code, error, 0));
     }
 

@@ -27,10 +27,10 @@ public sealed class BudgetTests
     public async Task A_failed_large_reservation_does_not_make_small_ones_fail()
     {
         var budget = new MemoryBudget(limitBytes: 400_000);
-        using var ending = new CancellationTokenSource();
+        using var cancellation = new CancellationTokenSource();
         var attempts = Task.Run(() =>
         {
-            while (!ending.IsCancellationRequested) budget.TryTake(500_000).ShouldBeFalse();
+            while (!cancellation.IsCancellationRequested) budget.TryTake(500_000).ShouldBeFalse();
         });
         for (var i = 0; i < 1_000_000; i++)
         {
@@ -38,34 +38,34 @@ public sealed class BudgetTests
             budget.Return(1);
         }
 
-        await ending.CancelAsync();
+        await cancellation.CancelAsync();
         await attempts.InTime();
     }
 
     [Fact]
     public void A_child_budget_has_its_own_limit_and_counts_toward_its_parent()
     {
-        var whole = new MemoryBudget(limitBytes: 1000);
-        var part = new MemoryBudget(limitBytes: 500, whole);
-        part.TryTake(501).ShouldBeFalse();
-        part.TryTake(400).ShouldBeTrue();
-        whole.TryTake(550).ShouldBeTrue();
-        part.TryTake(100).ShouldBeFalse();
-        (part.TakenBytes, whole.TakenBytes).ShouldBe((400, 950));
-        part.Return(400);
-        (part.TakenBytes, whole.TakenBytes).ShouldBe((0, 550));
+        var parent = new MemoryBudget(limitBytes: 1000);
+        var child = new MemoryBudget(limitBytes: 500, parent);
+        child.TryTake(501).ShouldBeFalse();
+        child.TryTake(400).ShouldBeTrue();
+        parent.TryTake(550).ShouldBeTrue();
+        child.TryTake(100).ShouldBeFalse();
+        (child.TakenBytes, parent.TakenBytes).ShouldBe((400, 950));
+        child.Return(400);
+        (child.TakenBytes, parent.TakenBytes).ShouldBe((0, 550));
     }
 
     [Fact]
     public async Task Memory_is_released_when_a_client_stops_sending_its_message()
     {
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000));
-        var entering = new RequestLimits(1_000_000, budget, _time).EnterAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the server waits for the rest");
         budget.TakenBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
         _time.Advance(TimeSpan.FromSeconds(10));
-        (await entering.InTime())
+        (await admission.InTime())
             .ShouldBe((0, new Status(StatusCode.Cancelled, "actorquorum: the request arrived too slowly: less than 32 KiB in 10 s")));
         budget.TakenBytes.ShouldBe(0);
     }
@@ -74,16 +74,16 @@ public sealed class BudgetTests
     public async Task Single_bytes_do_not_extend_the_timeout()
     {
         var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
-        var entering = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).EnterAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         for (var i = 0; i < 3; i++)
         {
-            entering.IsCompleted.ShouldBeFalse();
+            admission.IsCompleted.ShouldBeFalse();
             _time.Advance(TimeSpan.FromSeconds(4));
             await pipe.Writer.WriteAsync(new byte[1]);
         }
 
-        (await entering.InTime()).Refusal.StatusCode.ShouldBe(StatusCode.Cancelled);
+        (await admission.InTime()).Refusal.StatusCode.ShouldBe(StatusCode.Cancelled);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class BudgetTests
     {
         const int PieceBytes = 50_000;
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
-        var entering = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).EnterAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[PieceBytes], claimedLength: 5 * PieceBytes));
         for (var i = 1; i < 5; i++)
         {
@@ -101,7 +101,7 @@ public sealed class BudgetTests
         }
 
         await pipe.Writer.CompleteAsync();
-        (await entering.InTime()).ShouldBe(((5 * PieceBytes) + MemoryBudget.CallBytes, Status.DefaultSuccess));
+        (await admission.InTime()).ShouldBe(((5 * PieceBytes) + MemoryBudget.CallBytes, Status.DefaultSuccess));
     }
 
     [Fact]
@@ -109,19 +109,19 @@ public sealed class BudgetTests
     {
         var budget = new MemoryBudget(limitBytes: Size + 50);
         var limits = new RequestLimits(100, budget, _time);
-        (await EnterAsync(limits)).ShouldBe((Size, Status.DefaultSuccess));
-        (await EnterAsync(limits)).ShouldBe((0, new Status(StatusCode.ResourceExhausted, "etcdserver: too many requests")));
+        (await AdmitAsync(limits)).ShouldBe((Size, Status.DefaultSuccess));
+        (await AdmitAsync(limits)).ShouldBe((0, new Status(StatusCode.ResourceExhausted, "etcdserver: too many requests")));
         budget.TakenBytes.ShouldBe(Size);
 
         budget.Return(Size);
-        (await EnterAsync(limits)).TakenBytes.ShouldBe(Size);
+        (await AdmitAsync(limits)).TakenBytes.ShouldBe(Size);
     }
 
     [Fact]
     public async Task A_message_can_arrive_byte_by_byte()
     {
         var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
-        var entering = new RequestLimits(100, MemoryBudget.Unlimited, _time).EnterAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(100, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         var frame = WireClient.Frame([11, 22, 33]);
         foreach (var next in frame)
         {
@@ -129,10 +129,10 @@ public sealed class BudgetTests
         }
 
         await pipe.Writer.CompleteAsync();
-        (await entering.InTime()).TakenBytes.ShouldBe(MemoryBudget.CallBytes + 3);
+        (await admission.InTime()).TakenBytes.ShouldBe(MemoryBudget.CallBytes + 3);
         (await pipe.Reader.ReadAtLeastAsync(frame.Length)).Buffer.ToArray().ShouldBe(frame);
     }
 
-    private static async Task<(int TakenBytes, Status Refusal)> EnterAsync(RequestLimits limits) =>
-        await limits.EnterAsync(PipeReader.Create(new ReadOnlySequence<byte>(WireClient.Frame(new byte[100]))), CancellationToken.None);
+    private static async Task<(int TakenBytes, Status Refusal)> AdmitAsync(RequestLimits limits) =>
+        await limits.AdmitAsync(PipeReader.Create(new ReadOnlySequence<byte>(WireClient.Frame(new byte[100]))), CancellationToken.None);
 }

@@ -44,7 +44,7 @@ public sealed class DeadlineTests
     public async Task A_call_is_cancelled_at_its_deadline()
     {
         await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Holds = true;
+        rig.Node.BlocksRequests = true;
         var reply = await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: "20m");
         (reply.Code, reply.Message).ShouldBe((4, "Deadline Exceeded"));
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
@@ -70,7 +70,7 @@ public sealed class DeadlineTests
     public async Task A_client_can_cancel_its_call()
     {
         await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Holds = true;
+        rig.Node.BlocksRequests = true;
         using var timeout = new CancellationTokenSource();
         var call = rig.Client.CallAsync(ServerRig.Put, s_put, timeout.Token);
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call reaches the node");
@@ -80,7 +80,7 @@ public sealed class DeadlineTests
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
 
-        rig.Node.Holds = false;
+        rig.Node.BlocksRequests = false;
         (await rig.Client.CallAsync(ServerRig.Put, s_put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
     }
 }

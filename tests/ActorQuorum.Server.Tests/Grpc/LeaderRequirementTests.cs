@@ -25,7 +25,7 @@ public sealed class LeaderRequirementTests
     {
         var time = new ManualTime();
         await using var rig = await ServerRig.OpenAsync(time: time);
-        rig.Node.Holds = true;
+        rig.Node.BlocksRequests = true;
         var stream = rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
         await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the stream waits");
 

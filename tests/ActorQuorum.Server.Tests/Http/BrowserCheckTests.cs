@@ -78,7 +78,7 @@ public sealed class BrowserCheckTests
     {
         var request = Request("evil.example");
         request.Headers.Origin = "null";
-        Check("*").Refusal(request).ShouldBeNull();
+        Check("*").Validate(request).ShouldBeNull();
     }
 
     [Fact]
@@ -86,12 +86,12 @@ public sealed class BrowserCheckTests
     {
         var request = Request("quorum.example");
         request.Scheme = "https";
-        Check().Refusal(request).ShouldBeNull();
+        Check().Validate(request).ShouldBeNull();
         request.Headers.Origin = "https://evil.example";
-        Check().Refusal(request).ShouldNotBeNull();
+        Check().Validate(request).ShouldNotBeNull();
     }
 
-    private static bool IsAllowed(string host) => Check().Refusal(Request(host)) is null;
+    private static bool IsAllowed(string host) => Check().Validate(Request(host)) is null;
 
     private static BrowserCheck Check(params string[] allowed) => new(
         new FakeNode { ClientAddress = "n1.quorum.lan:2391" }, new() { AllowedHosts = allowed, AdminAddress = "ops1.quorum.lan:2390" });

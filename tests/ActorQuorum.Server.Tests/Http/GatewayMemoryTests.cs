@@ -13,7 +13,7 @@ public sealed class GatewayMemoryTests
     public async Task Stream_requests_can_arrive_byte_by_byte()
     {
         var pipe = new Pipe();
-        using var requests = new GatewayRequests(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
+        using var requests = new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
         for (var id = 1; id <= 3; id++)
         {
             var next = requests.MoveNext(CancellationToken.None);
@@ -31,7 +31,7 @@ public sealed class GatewayMemoryTests
     public async Task An_incomplete_stream_request_is_charged_to_the_budget_until_it_is_read()
     {
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 100));
-        using var requests = new GatewayRequests(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 1000, budget);
+        using var requests = new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 1000, budget);
         var next = requests.MoveNext(CancellationToken.None);
         await pipe.Writer.WriteAsync("""{"ID":"""u8.ToArray());
         await Eventually.ShouldBeAsync(() => budget.TakenBytes == 6, "the partial request is charged to the budget");

@@ -65,7 +65,7 @@ public sealed class JsonGatewayTests
         var reply = await client.PostAsync("/v3/kv/put", body);
         reply.Status.ShouldBe(400);
         reply.Body.ShouldEndWith(",\"code\":3}");
-        await NothingIsLeftAsync(rig);
+        await ShouldHaveNoEffectAsync(rig);
     }
 
     [Theory]
@@ -126,7 +126,7 @@ public sealed class JsonGatewayTests
         (await client.PostAsync("/v3/kv/put", Put(1_600_000))).ShouldBe(Failure(400, 3, "etcdserver: request is too large"));
         (await client.PostAsync("/v3/kv/put", Put(3_000_000))).ShouldBe(
             Failure(429, 8, "grpc: received message larger than max (3000008 vs. 2097152)"));
-        await NothingIsLeftAsync(rig);
+        await ShouldHaveNoEffectAsync(rig);
     }
 
     [Theory]
@@ -140,7 +140,7 @@ public sealed class JsonGatewayTests
         var content = new ByteArrayContent(new byte[3 << 20]);
         var reply = await client.SendAsync(HttpMethod.Post, "/v3/kv/put", isChunked ? new ContentWithoutLength(content) : content);
         reply.ShouldBe(Failure(429, 8, $"actorquorum: the JSON exceeds {2 * (1000 + (512 << 10))} bytes; send less data, or use gRPC"));
-        await NothingIsLeftAsync(rig);
+        await ShouldHaveNoEffectAsync(rig);
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class JsonGatewayTests
         using var client = new JsonClient(rig.Server.Address);
         (await client.PostAsync("/v3/kv/put", Put(1_500_000))).Status.ShouldBe(200);
         (await client.PostAsync("/v3/kv/range", """{"key":"YQ=="}""")).Body.Length.ShouldBeGreaterThan(2_000_000);
-        await MemoryIsReturnedAsync(rig);
+        await WaitForMemoryReleaseAsync(rig);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class JsonGatewayTests
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
-        rig.Node.Holds = true;
+        rig.Node.BlocksRequests = true;
         (await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""", timeout: "20m")).ShouldBe(Failure(504, 4, "context deadline exceeded"));
         (await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""", timeout: "1x")).ShouldBe(Failure(400, 3, "invalid grpc-timeout: 1x"));
         rig.Node.Waiting.ShouldBe(0);
@@ -199,14 +199,14 @@ public sealed class JsonGatewayTests
             Failure(503, 14, "etcdserver: no leader"));
     }
 
-    private static Task NothingIsLeftAsync(ServerRig rig)
+    private static Task ShouldHaveNoEffectAsync(ServerRig rig)
     {
         rig.Node.Requests.ShouldBe(0);
-        return MemoryIsReturnedAsync(rig);
+        return WaitForMemoryReleaseAsync(rig);
     }
 
     /// <summary>Polls, because with HTTP/1 the client can receive the whole response before the server releases the memory.</summary>
-    private static Task MemoryIsReturnedAsync(ServerRig rig) =>
+    private static Task WaitForMemoryReleaseAsync(ServerRig rig) =>
         Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
 
     private static string Put(int valueBytes) => $$"""{"key":"YQ==","value":"{{Convert.ToBase64String(new byte[valueBytes])}}"}""";

@@ -8,7 +8,7 @@ public sealed class NodePagesTests
 {
     private static readonly JsonReply s_healthy = new(200, "application/json", """{"health":"true","reason":""}""");
 
-    private static JsonReply Ill(string reason) => new(503, "application/json", $$"""{"health":"false","reason":"{{reason}}"}""");
+    private static JsonReply Unhealthy(string reason) => new(503, "application/json", $$"""{"health":"false","reason":"{{reason}}"}""");
 
     [Fact]
     public async Task A_node_with_a_quorum_is_healthy()
@@ -26,12 +26,12 @@ public sealed class NodePagesTests
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
         rig.Node.Leader = MemberId.None;
-        (await client.GetAsync("/health")).ShouldBe(Ill("RAFT NO LEADER"));
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RAFT NO LEADER"));
         (await client.GetAsync("/health?serializable=true")).ShouldBe(s_healthy);
 
         rig.Node.Leader = new MemberId(0xA1);
         rig.Node.Failure = new QuorumException(QuorumError.TimedOut, "no majority answers");
-        (await client.GetAsync("/health")).ShouldBe(Ill("RANGE ERROR:etcdserver: request timed out"));
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
         (await client.GetAsync("/readyz")).Status.ShouldBe(503);
     }
 
@@ -40,8 +40,8 @@ public sealed class NodePagesTests
     {
         await using var rig = await ServerRig.OpenAsync();
         using var client = new JsonClient(rig.Server.Address);
-        rig.Node.HoldsLinearizable = true;
-        (await client.GetAsync("/health")).ShouldBe(Ill("RANGE ERROR:etcdserver: request timed out"));
+        rig.Node.BlocksLinearizableQueries = true;
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
         (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
     }
 
@@ -52,7 +52,7 @@ public sealed class NodePagesTests
         using var client = new JsonClient(rig.Server.Address);
         (await client.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}"""))
             .Status.ShouldBe(200);
-        (await client.GetAsync("/health")).ShouldBe(Ill("ALARM NOSPACE"));
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("ALARM NOSPACE"));
         (await client.GetAsync("/health?exclude=NOSPACE")).ShouldBe(s_healthy);
         (await client.GetAsync("/readyz")).Body.ShouldBe("ok\n");
     }
@@ -67,7 +67,7 @@ public sealed class NodePagesTests
         using var client = new JsonClient(rig.Server.Address);
         var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = damaged };
         await rig.Node.ProposeAsync(Command.Encode(CommandKind.ClusterAlarm, alarm, Caller.Process));
-        (await client.GetAsync("/health")).ShouldBe(isHealthy ? s_healthy : Ill("ALARM CORRUPT"));
+        (await client.GetAsync("/health")).ShouldBe(isHealthy ? s_healthy : Unhealthy("ALARM CORRUPT"));
         (await client.GetAsync("/readyz")).Status.ShouldBe(isHealthy ? 200 : 503);
     }
 

@@ -71,7 +71,7 @@ public sealed class ClientTlsTests
         await client.GetStream().WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray());
         using var reader = new StreamReader(client.GetStream());
         (await reader.ReadToEndAsync()).ShouldEndWith("this port requires TLS: use https://");
-        rig.Log.Shown.ShouldBe(
+        rig.Log.VisibleLines.ShouldBe(
             ["Warning: closed a connection from 127.0.0.1: it does not use TLS, but this port requires it: use https://"]);
     }
 
@@ -89,7 +89,7 @@ public sealed class ClientTlsTests
             (await reader.ReadToEndAsync()).ShouldEndWith("This port does not support TLS: use http://.\n");
         }
 
-        log.Shown.ShouldBe(
+        log.VisibleLines.ShouldBe(
         [
             "Warning: closed a connection from 127.0.0.1: it uses TLS, but this port does not: use http://, or set server.tls.certificate",
         ]);
@@ -109,11 +109,11 @@ public sealed class ClientTlsTests
     {
         await using var rig = await TlsServerRig.OpenAsync(ClientCertificates.Required);
         using var foreign = DevelopmentAuthority.Create("theirs", TlsServerRig.Start, TlsServerRig.End);
-        using var lone = DevelopmentAuthority.Create("alice", TlsServerRig.Start, TlsServerRig.End);
+        using var selfSigned = DevelopmentAuthority.Create("alice", TlsServerRig.Start, TlsServerRig.End);
         using var certificate = kind switch
         {
             "foreign" => foreign.IssueForUser("alice", TlsServerRig.Start, TlsServerRig.End),
-            "self-signed" => lone.Certificate,
+            "self-signed" => selfSigned.Certificate,
             "expired" => rig.Authority.IssueForUser("alice", TlsServerRig.Start.AddDays(-2), TlsServerRig.Start.AddDays(-1)),
             _ => null,
         };
@@ -124,8 +124,8 @@ public sealed class ClientTlsTests
         }
 
         rig.Node.Requests.ShouldBe(0);
-        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "the refusal is logged");
-        rig.Log.Shown.ShouldHaveSingleItem().ShouldStartWith($"Warning: closed a connection from 127.0.0.1: {reason}");
+        await Eventually.ShouldBeAsync(() => rig.Log.VisibleLines.Any(), "the refusal is logged");
+        rig.Log.VisibleLines.ShouldHaveSingleItem().ShouldStartWith($"Warning: closed a connection from 127.0.0.1: {reason}");
     }
 
     [Fact]
@@ -134,13 +134,13 @@ public sealed class ClientTlsTests
         await using var rig = await TlsServerRig.OpenAsync(ClientCertificates.Required);
         for (var i = 0; i < 3; i++)
         {
-            using var stranger = DevelopmentAuthority.Create($"alice\nError: {i}", TlsServerRig.Start, TlsServerRig.End);
-            using var client = rig.Grpc(stranger.Certificate);
+            using var untrusted = DevelopmentAuthority.Create($"alice\nError: {i}", TlsServerRig.Start, TlsServerRig.End);
+            using var client = rig.Grpc(untrusted.Certificate);
             await Should.ThrowAsync<HttpRequestException>(() => client.CallAsync(ServerRig.Put, s_put));
         }
 
-        await Eventually.ShouldBeAsync(() => rig.Log.Shown.Any(), "the refusal is logged");
-        rig.Log.Shown.ShouldHaveSingleItem().ShouldNotContain("\n");
+        await Eventually.ShouldBeAsync(() => rig.Log.VisibleLines.Any(), "the refusal is logged");
+        rig.Log.VisibleLines.ShouldHaveSingleItem().ShouldNotContain("\n");
     }
 
     [Fact]
@@ -183,18 +183,18 @@ public sealed class ClientTlsTests
     public async Task A_renewed_certificate_is_used_without_a_restart_and_a_broken_one_is_not()
     {
         await using var rig = await TlsServerRig.OpenAsync();
-        var old = await ShownAsync(rig);
+        var old = await GetServerSubjectAsync(rig);
         using var renewed = rig.Authority.IssueForNode("n1-renewed", ["127.0.0.1"], TlsServerRig.Start, TlsServerRig.End);
         rig.Replace(renewed);
         rig.Time.Advance(TimeSpan.FromSeconds(1));
-        (await ShownAsync(rig)).ShouldBe("CN=n1-renewed");
+        (await GetServerSubjectAsync(rig)).ShouldBe("CN=n1-renewed");
         old.ShouldBe("CN=n1");
 
         await File.WriteAllTextAsync(rig.Certificate, "half a cert");
         for (var i = 0; i < 3; i++)
         {
             rig.Time.Advance(TimeSpan.FromSeconds(1));
-            (await ShownAsync(rig)).ShouldBe("CN=n1-renewed");
+            (await GetServerSubjectAsync(rig)).ShouldBe("CN=n1-renewed");
         }
 
         const string Expected = "Error: the certificate files for clients have changed, but cannot be used";
@@ -209,12 +209,12 @@ public sealed class ClientTlsTests
         error.Message.ShouldStartWith("server.tls.certificate cannot be read from \"no.crt\": ");
     }
 
-    private static async Task<string?> ShownAsync(TlsServerRig rig)
+    private static async Task<string?> GetServerSubjectAsync(TlsServerRig rig)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
         await using var stream = new SslStream(client.GetStream());
-        var trust = rig.Trust();
+        var trust = rig.CreateClientOptions();
         trust.TargetHost = "127.0.0.1";
         await stream.AuthenticateAsClientAsync(trust);
         return (stream.RemoteCertificate as X509Certificate2)?.Subject;

@@ -7,20 +7,20 @@ namespace ActorQuorum.Server.Tests.Listening;
 /// <summary>A listener that always has another silent connection ready.</summary>
 internal sealed class ConnectionFlood : IConnectionListenerFactory, IConnectionListener
 {
-    private const int Most = 1000;
-    private readonly TaskCompletionSource[] _accepted = [.. Enumerable.Range(0, Most + 1).Select(_ => new TaskCompletionSource())];
+    private const int MaxConnections = 1000;
+    private readonly TaskCompletionSource[] _accepted = [.. Enumerable.Range(0, MaxConnections + 1).Select(_ => new TaskCompletionSource())];
 
     public List<OpenConnection> Accepted { get; } = [];
 
     public EndPoint EndPoint { get; } = new IPEndPoint(IPAddress.Loopback, 1);
 
-    public Task IsAccepted(int number) => _accepted[number].Task;
+    public Task WaitForAcceptAsync(int number) => _accepted[number].Task;
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new(this);
 
     public ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
-        if (Accepted.Count == Most) return new((ConnectionContext?)null);
+        if (Accepted.Count == MaxConnections) return new((ConnectionContext?)null);
         var open = new OpenConnection();
         Accepted.Add(open);
         _accepted[Accepted.Count].TrySetResult();
@@ -35,7 +35,7 @@ internal sealed class ConnectionFlood : IConnectionListenerFactory, IConnectionL
 /// <summary>A connection that closes only when the test closes it.</summary>
 internal sealed class OpenConnection : DefaultConnectionContext
 {
-    public OpenConnection() => Transport = new Silence();
+    public OpenConnection() => Transport = new SilentPipe();
 
     public void Close() => Transport.Output.Complete();
 
@@ -43,7 +43,7 @@ internal sealed class OpenConnection : DefaultConnectionContext
     {
     }
 
-    private sealed class Silence : IDuplexPipe
+    private sealed class SilentPipe : IDuplexPipe
     {
         private readonly Pipe _pipe = new();
 

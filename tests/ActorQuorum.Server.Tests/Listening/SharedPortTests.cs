@@ -16,7 +16,7 @@ namespace ActorQuorum.Server.Tests.Listening;
 [Trait("Row", "RN-8")]
 public sealed class SharedPortTests
 {
-    private static readonly TimeSpan s_longEnough = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
     private static readonly PutRequest s_put = new() { Key = ByteString.CopyFromUtf8("k") };
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class SharedPortTests
     [Fact]
     public async Task A_connection_without_any_data_is_ignored()
     {
-        await using var port = await RawPort.OpenAsync(maxConnections: 10, timeout: s_longEnough);
+        await using var port = await RawPort.OpenAsync(maxConnections: 10, timeout: s_timeout);
         (await port.ConnectAsync()).Dispose();
         await Eventually.ShouldBeAsync(() => port.Accepted == 1 && port.Port.Connections == 0, "the connection is released");
     }
@@ -87,10 +87,10 @@ public sealed class SharedPortTests
     [InlineData("\u0000", false)]
     public async Task The_first_bytes_decide_the_protocol_and_are_not_consumed(string bytes, bool isHttp2)
     {
-        await using var port = await RawPort.OpenAsync(maxConnections: 10, timeout: s_longEnough);
+        await using var port = await RawPort.OpenAsync(maxConnections: 10, timeout: s_timeout);
         using var client = await port.ConnectAsync();
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(bytes));
-        var accepted = await (isHttp2 ? port.Http2 : port.Http1).AcceptAsync().AsTask().WaitAsync(s_longEnough);
+        var accepted = await (isHttp2 ? port.Http2 : port.Http1).AcceptAsync().AsTask().WaitAsync(s_timeout);
         var read = await accepted!.Transport.Input.ReadAsync();
         Encoding.ASCII.GetString(read.Buffer.FirstSpan).ShouldBe(bytes);
         accepted.Transport.Input.AdvanceTo(read.Buffer.End);
@@ -106,7 +106,7 @@ public sealed class SharedPortTests
         (await json.GetAsync("/version")).Status.ShouldBe(200);
         rig.Server.Connections.ShouldBe(2);
 
-        (await AnswerToAThirdAsync(rig)).ShouldBe("");
+        (await RequestOnNewConnectionAsync(rig)).ShouldBe("");
         (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
 
         json.Dispose();
@@ -140,7 +140,7 @@ public sealed class SharedPortTests
     [InlineData(8192, 300, 75)]
     [InlineData(100, 1024, 100)]
     public void The_connection_limit_leaves_file_descriptors_for_the_log(int configured, int files, int connections) =>
-        ConnectionLimit.Of(configured, files).ShouldBe(connections);
+        ConnectionLimit.Calculate(configured, files).ShouldBe(connections);
 
     [Theory]
     [InlineData("Max open files            1024                 524288               files     ", 1024)]
@@ -155,7 +155,7 @@ public sealed class SharedPortTests
         await using var rig = await ServerRig.OpenAsync();
         using var silent = await ConnectAsync(rig);
         await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "the connection is accepted");
-        await rig.Server.StopAsync().WaitAsync(s_longEnough);
+        await rig.Server.StopAsync().WaitAsync(s_timeout);
         (await ReadToEndAsync(silent)).ShouldBe("");
     }
 
@@ -170,7 +170,7 @@ public sealed class SharedPortTests
         rig.Node.Requests.ShouldBe(0);
     }
 
-    private static async Task<string> AnswerToAThirdAsync(ServerRig rig)
+    private static async Task<string> RequestOnNewConnectionAsync(ServerRig rig)
     {
         try
         {
@@ -194,7 +194,7 @@ public sealed class SharedPortTests
 
     private static async Task<string> ReadToEndAsync(TcpClient client)
     {
-        using var deadline = new CancellationTokenSource(s_longEnough);
+        using var deadline = new CancellationTokenSource(s_timeout);
         var answer = new MemoryStream();
         try
         {
@@ -214,13 +214,13 @@ public sealed class SharedPortTests
     {
         var flood = new ConnectionFlood();
         using var port = new SharedPort(
-            flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_longEnough, TimeProvider.System);
+            flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_timeout, TimeProvider.System);
         await using var http2 = await port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
-        var most = flood.Accepted.Count;
-        most.ShouldBeInRange(6, 10);
+        var acceptedCount = flood.Accepted.Count;
+        acceptedCount.ShouldBeInRange(6, 10);
 
         flood.Accepted[0].Close();
-        await flood.IsAccepted(most + 1).WaitAsync(s_longEnough);
+        await flood.WaitForAcceptAsync(acceptedCount + 1).WaitAsync(s_timeout);
     }
 
     private sealed class RawPort : IConnectionListenerFactory, IAsyncDisposable
@@ -247,7 +247,7 @@ public sealed class SharedPortTests
         }
 
         public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-            new Counting(this, await _sockets.BindAsync(endpoint, cancellationToken));
+            new CountingListener(this, await _sockets.BindAsync(endpoint, cancellationToken));
 
         public async Task<TcpClient> ConnectAsync()
         {
@@ -263,7 +263,7 @@ public sealed class SharedPortTests
             Port.Dispose();
         }
 
-        private sealed class Counting(RawPort raw, IConnectionListener inner) : IConnectionListener
+        private sealed class CountingListener(RawPort raw, IConnectionListener inner) : IConnectionListener
         {
             public EndPoint EndPoint => inner.EndPoint;
 

@@ -51,15 +51,15 @@ internal sealed class TlsServerRig : IAsyncDisposable
     }
 
     /// <summary>Options for a client that trusts the rig's certificate authority.</summary>
-    public SslClientAuthenticationOptions Trust(X509Certificate2? own = null) => new()
+    public SslClientAuthenticationOptions CreateClientOptions(X509Certificate2? clientCertificate = null) => new()
     {
         CertificateChainPolicy = CertificateFile.CreatePolicy([Authority.Certificate]),
-        ClientCertificateContext = own is null ? null : SslStreamCertificateContext.Create(own, null, offline: true),
+        ClientCertificateContext = clientCertificate is null ? null : SslStreamCertificateContext.Create(clientCertificate, null, offline: true),
     };
 
-    public WireClient Grpc(X509Certificate2? own = null) => new(Server.Address, Trust(own));
+    public WireClient Grpc(X509Certificate2? clientCertificate = null) => new(Server.Address, CreateClientOptions(clientCertificate));
 
-    public JsonClient Json(X509Certificate2? own = null) => new(Server.Address, Trust(own));
+    public JsonClient Json(X509Certificate2? clientCertificate = null) => new(Server.Address, CreateClientOptions(clientCertificate));
 
     public async ValueTask DisposeAsync()
     {

@@ -13,9 +13,9 @@ public sealed class OtlpExportTests
     public async Task Only_the_metrics_of_this_node_are_sent_to_the_collector()
     {
         using var collector = new Collector();
-        await using var stranger = await ServerRig.OpenAsync();
+        await using var otherNode = await ServerRig.OpenAsync();
         await using var server = await StartAsync(collector.Endpoint);
-        await stranger.Client.CallAsync(ServerRig.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("k") });
+        await otherNode.Client.CallAsync(ServerRig.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("k") });
         using var client = new WireClient(server.Address);
         (await client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
 

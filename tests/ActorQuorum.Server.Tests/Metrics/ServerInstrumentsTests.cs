@@ -21,8 +21,8 @@ public sealed class ServerInstrumentsTests
 
         void Count()
         {
-            instruments.Answered(ServerInstruments.Grpc, ServerRig.Put, StatusCode.OK, Stopwatch.GetTimestamp());
-            instruments.Answered(ServerInstruments.Json, null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
+            instruments.RecordCall(ServerInstruments.Grpc, ServerRig.Put, StatusCode.OK, Stopwatch.GetTimestamp());
+            instruments.RecordCall(ServerInstruments.Json, null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
         }
     }
 }

@@ -13,7 +13,7 @@ public sealed class SoloServiceTests
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo", "solo")]
     [InlineData("/actorquorum.v1.Solo/Reset", "reset")]
-    public async Task The_response_contains_the_new_cluster_id(string path, string done)
+    public async Task The_response_contains_the_new_cluster_id(string path, string operation)
     {
         var node = new SoloNode();
         await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
@@ -21,7 +21,7 @@ public sealed class SoloServiceTests
 
         var answer = (await client.CallAsync(path, new SoloRequest { ClusterId = Cluster, MemberId = Member })).Read(SoloResponse.Parser);
 
-        node.Done.ShouldBe([done]);
+        node.Operations.ShouldBe([operation]);
         (answer.Header.ClusterId, answer.Header.MemberId, answer.Header.RaftTerm).ShouldBe((0xA10EUL, Member, 8UL));
     }
 
@@ -39,7 +39,7 @@ public sealed class SoloServiceTests
 
         (answer.Code, answer.Message!.Contains("this node is n1 (member a1) of cluster fedcba9876543210", StringComparison.Ordinal))
             .ShouldBe((9, true), answer.Message);
-        node.Done.ShouldBeEmpty();
+        node.Operations.ShouldBeEmpty();
     }
 
     [Fact]
@@ -75,11 +75,11 @@ public sealed class SoloServiceTests
     {
         private readonly FakeNode _node = new();
 
-        public List<string> Done { get; } = [];
+        public List<string> Operations { get; } = [];
 
         public Exception? Failure { get; init; }
 
-        public NodeStatus Status => Done.Count == 0 ? _node.Status : _node.Status with { ClusterId = 0xA10E, Term = 8 };
+        public NodeStatus Status => Operations.Count == 0 ? _node.Status : _node.Status with { ClusterId = 0xA10E, Term = 8 };
 
         public Task Completion => _node.Completion;
 
@@ -90,18 +90,18 @@ public sealed class SoloServiceTests
             ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
             _node.QueryAsync(query, consistency, cancellationToken);
 
-        public Task SoloAsync(CancellationToken cancellationToken = default) => DoAsync("solo");
+        public Task SoloAsync(CancellationToken cancellationToken = default) => RecordAsync("solo");
 
-        public Task ResetAsync(CancellationToken cancellationToken = default) => DoAsync("reset");
+        public Task ResetAsync(CancellationToken cancellationToken = default) => RecordAsync("reset");
 
-        private Task DoAsync(string what)
+        private Task RecordAsync(string operation)
         {
             if (Failure is { } failure)
             {
                 return Task.FromException(failure);
             }
 
-            Done.Add(what);
+            Operations.Add(operation);
             return Task.CompletedTask;
         }
     }

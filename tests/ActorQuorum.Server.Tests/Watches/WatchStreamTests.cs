@@ -21,7 +21,7 @@ public sealed class WatchStreamTests : IDisposable
     private readonly FakeNode _node = new();
     private readonly ManualTime _time = new();
     private readonly Client _client = new();
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _cancellation = new();
     private readonly MemoryBudget _memory = new(limitBytes: 1 << 20);
     private readonly MemoryBudget _watchMemory = new(limitBytes: 2200);
     private readonly Body _body = new();
@@ -32,22 +32,22 @@ public sealed class WatchStreamTests : IDisposable
     public WatchStreamTests()
     {
         _stream = new(_node, _store.Watches, new() { FragmentBytes = 100, WatchMemory = _watchMemory }, new(), _ => null, _time);
-        _output = new(_client, _body, _memory, _time, _ending.Token);
-        _sending = _stream.SendAsync(_output, _ending.Token);
+        _output = new(_client, _body, _memory, _time, _cancellation.Token);
+        _sending = _stream.SendAsync(_output, _cancellation.Token);
     }
 
     public void Dispose()
     {
-        _ending.Cancel();
+        _cancellation.Cancel();
         _stream.Dispose();
         _output.Dispose();
-        _ending.Dispose();
+        _cancellation.Dispose();
     }
 
     [Fact]
     public async Task Nothing_is_read_ahead_for_a_slow_client_so_a_compaction_cancels_its_watch()
     {
-        _store.Watches.KeptBytes = 0;
+        _store.Watches.RetainedBytes = 0;
         await CreateAsync(new() { Key = Text("a") });
         _client.IsBlocked = true;
         for (var i = 0; i < 3000; i++) Put("a");
@@ -93,7 +93,7 @@ public sealed class WatchStreamTests : IDisposable
     [Fact]
     public async Task The_store_can_free_events_that_wait_for_memory()
     {
-        _store.Watches.KeptBytes = 0;
+        _store.Watches.RetainedBytes = 0;
         await CreateAsync(new() { Key = Text("a") });
         _memory.TryTake(700_000).ShouldBeTrue();
         var value = PutAndForget("a", 100_000);
@@ -132,7 +132,7 @@ public sealed class WatchStreamTests : IDisposable
         for (var flushes = 2; flushes < 2 + Pieces; flushes++)
         {
             await Eventually.ShouldBeAsync(() => _body.Flushes == flushes && _time.Waiting.Count == 1, "the sender waits for the client");
-            _time.Advance(SlowClients.Timeout - TimeSpan.FromSeconds(1));
+            _time.Advance(SlowClientGuard.Timeout - TimeSpan.FromSeconds(1));
             _body.Read();
         }
 
@@ -148,7 +148,7 @@ public sealed class WatchStreamTests : IDisposable
         _body.IsSlow = true;
         Put("a", new string('x', 100_000));
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for the client");
-        _time.Advance(SlowClients.Timeout);
+        _time.Advance(SlowClientGuard.Timeout);
         (await Should.ThrowAsync<StalledClientException>(() => _sending.InTime()))
             .Message.ShouldBe("it read less than 32 KiB of events in 10 s");
         _output.Dispose();
@@ -160,11 +160,11 @@ public sealed class WatchStreamTests : IDisposable
     {
         var large = new string('x', 1000);
         await CreateAsync(new() { Key = Text(large), WatchId = 5 });
-        await _stream.TakeAsync(new() { CreateRequest = new() { Key = Text("a"), RangeEnd = Text(large) } }, CancellationToken.None);
+        await _stream.EnqueueAsync(new() { CreateRequest = new() { Key = Text("a"), RangeEnd = Text(large) } }, CancellationToken.None);
         (await _client.NextAsync()).CancelReason.ShouldBe("etcdserver: too many requests");
         _watchMemory.TakenBytes.ShouldBe(1600);
 
-        await _stream.TakeAsync(new() { CancelRequest = new() { WatchId = 5 } }, CancellationToken.None);
+        await _stream.EnqueueAsync(new() { CancelRequest = new() { WatchId = 5 } }, CancellationToken.None);
         (await _client.NextAsync()).IsCanceled.ShouldBeTrue();
         _watchMemory.TakenBytes.ShouldBe(0);
         await CreateAsync(new() { Key = Text("a"), RangeEnd = Text(large) });
@@ -194,15 +194,15 @@ public sealed class WatchStreamTests : IDisposable
         await CreateAsync(new() { Key = Text("a"), ProgressNotify = true });
         await CreateAsync(new() { Key = Text("a") });
         Put("b");
-        await PassAsync(TimeSpan.FromMinutes(10));
+        await AdvanceAsync(TimeSpan.FromMinutes(10));
         var progress = await _client.NextAsync();
         (progress.WatchId, progress.Header.Revision, progress.Events.Count).ShouldBe((0, 2, 0));
 
         Put("a");
         (await _client.NextAsync()).Events.Count.ShouldBe(1);
         (await _client.NextAsync()).Events.Count.ShouldBe(1);
-        await PassAsync(TimeSpan.FromMinutes(10));
-        await PassAsync(TimeSpan.FromMinutes(10));
+        await AdvanceAsync(TimeSpan.FromMinutes(10));
+        await AdvanceAsync(TimeSpan.FromMinutes(10));
         (await _client.NextAsync()).Header.Revision.ShouldBe(3, "the period with an event had no notification");
     }
 
@@ -210,7 +210,7 @@ public sealed class WatchStreamTests : IDisposable
     public async Task A_stopped_node_ends_the_stream()
     {
         await CreateAsync(new() { Key = Text("a") });
-        _store.Watches.End();
+        _store.Watches.Stop();
         (await Should.ThrowAsync<QuorumException>(() => _sending.InTime())).Error.ShouldBe(QuorumError.Stopped);
     }
 
@@ -218,12 +218,12 @@ public sealed class WatchStreamTests : IDisposable
 
     private async Task CreateAsync(WatchCreateRequest request)
     {
-        await _stream.TakeAsync(new() { CreateRequest = request }, CancellationToken.None);
+        await _stream.EnqueueAsync(new() { CreateRequest = request }, CancellationToken.None);
         (await _client.NextAsync()).IsCreated.ShouldBeTrue();
     }
 
     /// <summary>Advances the time by a period, and waits until the next one begins.</summary>
-    private async Task PassAsync(TimeSpan period)
+    private async Task AdvanceAsync(TimeSpan period)
     {
         _time.Advance(period);
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the next period has begun");
@@ -239,7 +239,7 @@ public sealed class WatchStreamTests : IDisposable
     private WeakReference<KeyVersion> PutAndForget(string key, int sizeBytes)
     {
         Put(key, new string('x', sizeBytes));
-        _store.Held.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
+        _store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
         return new(slot.Newest);
     }
 

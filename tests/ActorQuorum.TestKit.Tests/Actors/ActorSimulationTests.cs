@@ -14,9 +14,9 @@ public sealed class ActorSimulationTests
     [Fact]
     public void A_seed_gives_the_same_trace_in_every_process()
     {
-        HashOf(42).ShouldBe(HashOf(42));
-        HashOf(43).ShouldNotBe(HashOf(42));
-        HashOf(42).ShouldBe(7302666815510940150UL);
+        ComputeTraceHash(42).ShouldBe(ComputeTraceHash(42));
+        ComputeTraceHash(43).ShouldNotBe(ComputeTraceHash(42));
+        ComputeTraceHash(42).ShouldBe(7302666815510940150UL);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class ActorSimulationTests
     public void A_timeout_reports_the_condition_that_was_not_met()
     {
         var isDone = false;
-        Error(() => _simulation.RunUntil(() => isDone, s_second)).ShouldContain("did not happen within 1 s: () => isDone");
+        GetError(() => _simulation.RunUntil(() => isDone, s_second)).ShouldContain("did not happen within 1 s: () => isDone");
         isDone = true;
         _simulation.RunUntil(() => isDone, s_second);
     }
@@ -59,7 +59,7 @@ public sealed class ActorSimulationTests
         IActorRef idle = ActorRefs.Nobody;
         _simulation.Start("two", system => idle = system.ActorOf(Scripted.Records([]), "idle"));
         _simulation.RunFor(s_second);
-        ErrorOf(actor => actor.On<string>(_ =>
+        GetActorError(actor => actor.On<string>(_ =>
         {
             var thread = new Thread(() => idle.Tell("from outside"));
             thread.Start();
@@ -69,23 +69,23 @@ public sealed class ActorSimulationTests
 
     [Fact]
     public void An_async_handler_that_waits_for_real_time_is_reported() =>
-        ErrorOf(actor => actor.OnAsync<string>(_ => Task.Delay(Timeout.Infinite)))
+        GetActorError(actor => actor.OnAsync<string>(_ => Task.Delay(Timeout.Infinite)))
             .ShouldContain("akka://one/user/actor waits for a task in an async handler");
 
     [Fact]
-    public void A_failed_scheduled_action_is_an_error() => ErrorOf(actor => actor.On<string>(_ =>
+    public void A_failed_scheduled_action_is_an_error() => GetActorError(actor => actor.On<string>(_ =>
         actor.Cell.System.Scheduler.Advanced.ScheduleOnce(s_second, () => throw new InvalidOperationException("on purpose"))))
         .ShouldContain("in one failed: on purpose");
 
     [Fact]
     public void An_endless_message_loop_is_an_error() =>
-        ErrorOf(actor => actor.On<string>(actor.Me.Tell)).ShouldContain("steps at 0 s");
+        GetActorError(actor => actor.On<string>(actor.Me.Tell)).ShouldContain("steps at 0 s");
 
     [Fact]
     public void A_message_that_cannot_be_serialized_is_an_error()
     {
         _simulation.Start("two", system => system.ActorOf(Scripted.That(actor => actor.On<object>(_ => { })), "any"));
-        ErrorOf(actor => actor.On<string>(_ => _simulation.Find("two", "/user/any").Tell(new Untransportable())))
+        GetActorError(actor => actor.On<string>(_ => _simulation.Find("two", "/user/any").Tell(new Untransportable())))
             .ShouldContain("cannot be serialized (akka://one/user/actor → akka://two/user/any: Untransportable)");
     }
 
@@ -105,13 +105,13 @@ public sealed class ActorSimulationTests
     public void Watching_an_actor_of_another_system_is_an_error()
     {
         _simulation.Start("two", _ => { });
-        ErrorOf(actor => actor.On<string>(_ => actor.Cell.Watch(_simulation.Find("two", "/user/any"))))
+        GetActorError(actor => actor.On<string>(_ => actor.Cell.Watch(_simulation.Find("two", "/user/any"))))
             .ShouldContain("death watch works only within a system");
     }
 
     [Fact]
     public void A_message_to_an_unknown_system_is_an_error() =>
-        ErrorOf(actor => actor.On<string>(_ => _simulation.Find("nowhere", "/user/any").Tell("hello")))
+        GetActorError(actor => actor.On<string>(_ => _simulation.Find("nowhere", "/user/any").Tell("hello")))
             .ShouldContain("no system named nowhere");
 
     [Fact]
@@ -122,16 +122,16 @@ public sealed class ActorSimulationTests
         Should.Throw<ArgumentException>(() => _simulation.Find("one", "counter")).Message.ShouldContain("such as /user/counter");
     }
 
-    private static string Error(Action run) => Should.Throw<SimulationFailedException>(run).Message;
+    private static string GetError(Action run) => Should.Throw<SimulationFailedException>(run).Message;
 
-    private string ErrorOf(Action<Scripted> behavior)
+    private string GetActorError(Action<Scripted> behavior)
     {
         _simulation.Start("one", system => system.ActorOf(Scripted.That(behavior), "actor").Tell("go"));
-        return Error(() => _simulation.RunUntil(() => false));
+        return GetError(() => _simulation.RunUntil(() => false));
     }
 
     /// <summary>Two systems with many children that answer, fail, and stop with their parents.</summary>
-    private static ulong HashOf(long seed)
+    private static ulong ComputeTraceHash(long seed)
     {
         var simulation = new ActorSimulation(seed) { LostPerThousand = 100 };
         void Start(string name, string other) => simulation.Start(name, system => system.ActorOf(Scripted.That(actor =>

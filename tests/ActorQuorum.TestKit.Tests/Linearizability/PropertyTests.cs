@@ -17,9 +17,9 @@ public sealed class PropertyTests
     [InlineData(150, 300, 3, 10)]
     [InlineData(300, 2000, 40, 5)]
     public void The_history_of_a_correct_register_is_linearizable(int operations, int time, int values, int lostPercent) =>
-        Check(RandomHistories.Draws(operations, time, values, lostPercent), 100, draws =>
+        Check(RandomHistories.Operations(operations, time, values, lostPercent), 100, generated =>
         {
-            var history = RandomHistories.Answered(draws);
+            var history = RandomHistories.CreateHistory(generated);
             var timeline = Timeline<RegisterInput, RegisterOutput>.Of(history);
             var end = new Search<long?, RegisterInput, RegisterOutput>(Model, timeline, 5_000_000).Run();
             end.Verdict.ShouldBe(Verdict.Linearizable);
@@ -34,17 +34,17 @@ public sealed class PropertyTests
     [InlineData(7, 12, 70)]
     public void The_checker_gives_the_same_result_as_trying_all_orders(int operations, int time, int lostPercent)
     {
-        var (right, wrong) = (0, 0);
-        Check(RandomHistories.Draws(operations, time, 3, lostPercent), 3000, draws =>
+        var (linearizableCount, nonLinearizableCount) = (0, 0);
+        Check(RandomHistories.Operations(operations, time, 3, lostPercent), 3000, generated =>
         {
-            var history = draws.Length == 0 ? [] : RandomHistories.WithALie(draws);
+            var history = generated.Length == 0 ? [] : RandomHistories.CreateHistoryWithWrongAnswer(generated);
             var expected = BruteForce.IsLinearizable(Model, history);
             LinearizabilityChecker.Check(Model, history).IsLinearizable.ShouldBe(expected);
-            if (expected) right++;
-            else wrong++;
+            if (expected) linearizableCount++;
+            else nonLinearizableCount++;
         });
-        right.ShouldBeGreaterThan(100);
-        wrong.ShouldBeGreaterThan(100);
+        linearizableCount.ShouldBeGreaterThan(100);
+        nonLinearizableCount.ShouldBeGreaterThan(100);
     }
 
     [Theory]
@@ -53,9 +53,9 @@ public sealed class PropertyTests
     public void The_prefix_is_the_shortest(int operations, int time, int lostPercent)
     {
         var later = 0;
-        Check(RandomHistories.Draws(operations, time, 3, lostPercent), 1500, draws =>
+        Check(RandomHistories.Operations(operations, time, 3, lostPercent), 1500, generated =>
         {
-            var history = draws.Length == 0 ? [] : RandomHistories.WithALie(draws);
+            var history = generated.Length == 0 ? [] : RandomHistories.CreateHistoryWithWrongAnswer(generated);
             var counterexample = LinearizabilityChecker.Check(Model, history).Counterexample;
             (counterexample?.Last.ReturnTime).ShouldBe(BruteForce.ShortestPrefix(Model, history));
             if (counterexample is null) return;
@@ -68,18 +68,18 @@ public sealed class PropertyTests
 
     [Fact]
     public void A_history_of_several_keys_is_linearizable_if_each_key_is() =>
-        Check(RandomHistories.Draws(8, 20, 3, 20), 500, draws =>
+        Check(RandomHistories.Operations(8, 20, 3, 20), 500, generated =>
         {
-            var byParity = draws.Select((draw, at) => (draw, at)).ToLookup(d => d.at % 2, d => d.draw);
-            var parts = byParity.Select(part => (part.Key, History: RandomHistories.WithALie([.. part]))).ToList();
+            var byParity = generated.Select((draw, at) => (draw, at)).ToLookup(d => d.at % 2, d => d.draw);
+            var parts = byParity.Select(part => (part.Key, History: RandomHistories.CreateHistoryWithWrongAnswer([.. part]))).ToList();
             var whole = parts.SelectMany(p => p.History.Select(o => Keyed(o, p.Key))).ToList();
             var result = LinearizabilityChecker.Check(new KeyedRegisters(), whole);
             result.IsLinearizable.ShouldBe(parts.TrueForAll(p => BruteForce.IsLinearizable(Model, p.History)));
             (result.Counterexample?.Last.ReturnTime).ShouldBe(parts.Min(p => BruteForce.ShortestPrefix(Model, p.History)));
         });
 
-    private static void Check(Arbitrary<Draw[]> draws, int count, Action<Draw[]> property) =>
-        Prop.ForAll(draws, property).Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(2026, 11));
+    private static void Check(Arbitrary<RandomOperation[]> generated, int count, Action<RandomOperation[]> property) =>
+        Prop.ForAll(generated, property).Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(2026, 11));
 
     /// <summary>
     /// Checks the order that was found: it contains all answered operations once, respects their times, and matches the model.

@@ -13,24 +13,24 @@ public sealed class SimulatedProcessTests
     [Fact]
     public void A_paused_process_does_all_waiting_work_after_the_pause()
     {
-        var rings = 0;
-        using var timer = _process.Clock.CreateTimer(_ => rings++, null, s_period, s_period);
+        var fireCount = 0;
+        using var timer = _process.Clock.CreateTimer(_ => fireCount++, null, s_period, s_period);
         _process.Pause(TimeSpan.FromSeconds(1));
         _simulation.RunFor(TimeSpan.FromSeconds(0.9));
-        rings.ShouldBe(0);
+        fireCount.ShouldBe(0);
         _simulation.RunFor(TimeSpan.FromSeconds(1));
-        rings.ShouldBeGreaterThan(50);
+        fireCount.ShouldBeGreaterThan(50);
     }
 
     [Fact]
     public void A_timer_fires_until_it_is_disposed()
     {
-        var rings = 0;
-        var timer = _process.Clock.CreateTimer(_ => rings++, null, s_period, s_period);
+        var fireCount = 0;
+        var timer = _process.Clock.CreateTimer(_ => fireCount++, null, s_period, s_period);
         _simulation.RunFor(5 * s_period);
         timer.Dispose();
         _simulation.RunFor(5 * s_period);
-        rings.ShouldBe(5);
+        fireCount.ShouldBe(5);
     }
 
     [Fact]

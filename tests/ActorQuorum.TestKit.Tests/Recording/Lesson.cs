@@ -19,7 +19,7 @@ internal sealed class Lesson
     public static RunRecording Election()
     {
         var lesson = new Lesson(seed: 11);
-        lesson.Say("Five nodes start without a leader. Each node waits for its own random timeout.");
+        lesson.Narrate("Five nodes start without a leader. Each node waits for its own random timeout.");
         lesson.Until(Role.PreCandidate, "{0} times out first. Before it starts an election, it asks whether it could win.");
         lesson.Until(
             Role.Candidate,
@@ -29,10 +29,10 @@ internal sealed class Lesson
             Role.Leader,
             "{0} has the votes of a majority. No other node can win a majority in this term, so there is only one leader.");
         lesson.Run(60);
-        lesson.Say($"The heartbeats of {leader.Name} tell the others that it is alive. Otherwise, they would elect another leader.");
+        lesson.Narrate($"The heartbeats of {leader.Name} tell the others that it is alive. Otherwise, they would elect another leader.");
         lesson.Run(140);
         lesson.Write(leader, $"A client writes to {leader.Name}, which sends the new entry to all nodes.");
-        lesson.Say(
+        lesson.Narrate(
             "A majority has the entry on disk: it is committed, and the client gets its answer. "
             + "The others learn this with the next messages.");
         lesson.Run(120);
@@ -44,14 +44,14 @@ internal sealed class Lesson
     {
         var lesson = new Lesson(seed: 3);
         var first = lesson.Prepare();
-        lesson.Say($"{first.Name} is the leader. All nodes have the same log.");
+        lesson.Narrate($"{first.Name} is the leader. All nodes have the same log.");
         lesson.Run(80);
         var last = first.Core.Log.LastIndex;
         lesson._cluster.Put(first, "colour", "green");
-        lesson.Say($"A client writes to {first.Name}. The new entry is on its way.");
+        lesson.Narrate($"A client writes to {first.Name}. The new entry is on its way.");
         lesson.RunUntil(() => lesson.Others(first).Any(node => node.DurableIndex > last), "another node has the entry");
         lesson._cluster.Crash(first);
-        lesson.Say(
+        lesson.Narrate(
             $"{first.Name} crashes before it can answer the client. "
             + "Other nodes have the entry, but they do not know whether it is committed.");
         lesson.Until(
@@ -65,7 +65,7 @@ internal sealed class Lesson
         lesson.RunUntil(() => second.CommitIndex == second.Core.Log.LastIndex, "all entries are committed");
         lesson.Run(100);
         lesson._cluster.Restart(first);
-        lesson.Say($"{first.Name} starts again. It is a follower now, and gets the entries that it missed.");
+        lesson.Narrate($"{first.Name} starts again. It is a follower now, and gets the entries that it missed.");
         lesson.Converge();
         return lesson.End();
     }
@@ -76,35 +76,35 @@ internal sealed class Lesson
         var lesson = new Lesson(seed: 5);
         var cluster = lesson._cluster;
         var first = lesson.Prepare();
-        var friend = lesson.Others(first).First();
-        lesson.Say($"{first.Name} is the leader of five nodes.");
+        var minorityFollower = lesson.Others(first).First();
+        lesson.Narrate($"{first.Name} is the leader of five nodes.");
         lesson.Run(80);
-        string[] minority = [first.Name, friend.Name];
+        string[] minority = [first.Name, minorityFollower.Name];
         cluster.Partition(minority, [.. cluster.Nodes.Select(node => node.Name).Except(minority)]);
-        lesson.Say($"The network splits. {first.Name} still believes that it is the leader, but it can reach only {friend.Name}.");
+        lesson.Narrate($"The network splits. {first.Name} still believes that it is the leader, but it can reach only {minorityFollower.Name}.");
         lesson.Run(40);
-        var lost = cluster.Put(first, "colour", "red");
-        lesson.Say(
+        var pendingWrite = cluster.Put(first, "colour", "red");
+        lesson.Narrate(
             $"A client writes to {first.Name}. Two of five nodes store the entry. "
             + "That is not a majority, so the entry is not committed, and the client gets no answer.");
         lesson.RunUntil(() => first.Role != Role.Leader, "the old leader steps down");
-        lesson.Say($"{first.Name} has not heard from a majority for too long, and steps down.");
+        lesson.Narrate($"{first.Name} has not heard from a majority for too long, and steps down.");
         lesson.RunUntil(() => cluster.Leader is { } other && !minority.Contains(other.Name), "the majority elects a leader");
         var second = cluster.Leader!;
-        lesson.Say($"The other three nodes are a majority. {second.Name} becomes their leader in a new term.");
+        lesson.Narrate($"The other three nodes are a majority. {second.Name} becomes their leader in a new term.");
         lesson.Run(80);
         lesson.Write(second, $"A client writes to {second.Name}, and this entry is committed.");
         lesson.Run(80);
         cluster.Heal();
         lesson.SlowDown();
-        lesson.Say($"The network works again. {first.Name} hears of the new term, and follows {second.Name}.");
+        lesson.Narrate($"The network works again. {first.Name} hears of the new term, and follows {second.Name}.");
         lesson.RunUntil(() => first.LogTerms[^1] == second.Term, "the old leader has the entries of the new one");
-        lesson.Say(
+        lesson.Narrate(
             $"{second.Name} has replaced the entry that was never committed. "
             + $"{first.Name} still has the client's request, and forwards it.");
-        lesson.RunUntil(() => lost.IsEnded, "the first client gets its answer");
-        lost.Result.ShouldNotBeNull().IsSuccess.ShouldBeTrue();
-        lesson.Say($"Now the first client gets its answer, too. All logs converge.");
+        lesson.RunUntil(() => pendingWrite.IsEnded, "the first client gets its answer");
+        pendingWrite.Result.ShouldNotBeNull().IsSuccess.ShouldBeTrue();
+        lesson.Narrate($"Now the first client gets its answer, too. All logs converge.");
         lesson.Converge();
         return lesson.End();
     }
@@ -130,8 +130,8 @@ internal sealed class Lesson
 
     private void SlowDown() => _cluster.Delay(_ => TimeSpan.FromMilliseconds(6));
 
-    private void Say(string text) =>
-        (_recorder ??= _cluster.Record(RecordingWindow.Default with { Length = RecordingWindow.MaxLength })).Say(text);
+    private void Narrate(string text) =>
+        (_recorder ??= _cluster.Record(RecordingWindow.Default with { Length = RecordingWindow.MaxLength })).Narrate(text);
 
     private void Run(int milliseconds) => _cluster.RunFor(TimeSpan.FromMilliseconds(milliseconds));
 
@@ -142,14 +142,14 @@ internal sealed class Lesson
         SimulatedNode? Find() => _cluster.Nodes.FirstOrDefault(node => node.IsRunning && node.Role == role);
         RunUntil(() => Find() is not null, $"there is a {role}");
         var found = Find()!;
-        Say(text.Replace("{0}", found.Name, StringComparison.Ordinal));
+        Narrate(text.Replace("{0}", found.Name, StringComparison.Ordinal));
         return found;
     }
 
     private void Write(SimulatedNode node, string text)
     {
         var put = _cluster.Put(node, "colour", "blue");
-        Say(text);
+        Narrate(text);
         RunUntil(() => put.IsEnded, "the write completes");
         put.Result.ShouldNotBeNull().IsSuccess.ShouldBeTrue();
     }

@@ -16,7 +16,7 @@ public sealed class RunRecorderTests
     {
         var plain = new SimulationRun(s_options).Execute();
         var recorded = new SimulationRun(s_options);
-        RunRecording.Of(recorded, RecordingWindow.Default, CancellationToken.None).Violation.ShouldBeNull();
+        RunRecording.Record(recorded, RecordingWindow.Default, CancellationToken.None).Violation.ShouldBeNull();
         recorded.Cluster.TraceHash.ShouldBe(plain.TraceHash);
         recorded.Cluster.Steps.ShouldBe(plain.Steps);
     }
@@ -36,7 +36,7 @@ public sealed class RunRecorderTests
         var slices = recording.RootElement.GetProperty("slices").EnumerateArray().ToArray();
         slices.Select(slice => slice.GetProperty("at").GetInt64()).ShouldBe([2_000_000, 3_000_000]);
         var times = slices.SelectMany(slice => slice.GetProperty("events").EnumerateArray())
-            .Select(happening => happening.GetProperty("at").GetInt64()).ToArray();
+            .Select(recordedEvent => recordedEvent.GetProperty("at").GetInt64()).ToArray();
         times.ShouldBeInOrder();
         times.ShouldAllBe(at => at >= 2_000_000 && at < 4_000_000);
     }
@@ -46,7 +46,7 @@ public sealed class RunRecorderTests
     {
         var run = new SimulationRun(s_options with { Duration = TimeSpan.FromSeconds(20) });
         run.Cluster.Invariants.Add(new NoEntry500());
-        var recording = RunRecording.Of(run, new(null, TimeSpan.FromSeconds(1)), CancellationToken.None);
+        var recording = RunRecording.Record(run, new(null, TimeSpan.FromSeconds(1)), CancellationToken.None);
         using var json = JsonDocument.Parse(Json(recording));
         json.RootElement.GetProperty("guarantee").GetString().ShouldBe(nameof(NoEntry500));
         json.RootElement.GetProperty("reason").GetString()!.ShouldContain("has entry 500");
@@ -59,10 +59,10 @@ public sealed class RunRecorderTests
     [Fact]
     public void A_recorded_run_can_be_cancelled()
     {
-        using var gone = new CancellationTokenSource();
+        using var cancellation = new CancellationTokenSource();
         var run = new SimulationRun(s_options);
-        run.Cluster.Simulation.After(TimeSpan.FromSeconds(1), gone.Cancel);
-        Should.Throw<OperationCanceledException>(() => RunRecording.Of(run, RecordingWindow.Default, gone.Token));
+        run.Cluster.Simulation.After(TimeSpan.FromSeconds(1), cancellation.Cancel);
+        Should.Throw<OperationCanceledException>(() => RunRecording.Record(run, RecordingWindow.Default, cancellation.Token));
         run.Cluster.Now.ShouldBeLessThan(TimeSpan.FromSeconds(2));
     }
 
@@ -81,19 +81,19 @@ public sealed class RunRecorderTests
         using var json = JsonDocument.Parse(Json(recorder.End(violation: null)));
         var events = json.RootElement.GetProperty("slices").EnumerateArray()
             .SelectMany(slice => slice.GetProperty("events").EnumerateArray()).ToArray();
-        string Kind(JsonElement happening) => happening.GetProperty("is").GetString()!;
-        events.Count(happening => Kind(happening) == "cut").ShouldBe(6);
-        events.Count(happening => Kind(happening) == "heal").ShouldBe(1);
-        var stop = events.Single(happening => Kind(happening) == "stop").GetProperty("node");
+        string Kind(JsonElement recordedEvent) => recordedEvent.GetProperty("is").GetString()!;
+        events.Count(recordedEvent => Kind(recordedEvent) == "cut").ShouldBe(6);
+        events.Count(recordedEvent => Kind(recordedEvent) == "heal").ShouldBe(1);
+        var stop = events.Single(recordedEvent => Kind(recordedEvent) == "stop").GetProperty("node");
         stop.GetProperty("name").GetString().ShouldBe(leader.Name);
         stop.GetProperty("terms").EnumerateArray().Sum(run => run[1].GetInt64()).ShouldBe(leader.RecordedLog!.LastIndex);
-        var elected = events.Single(happening => Kind(happening) == "role" && happening.GetProperty("role").GetString() == "Leader");
+        var elected = events.Single(recordedEvent => Kind(recordedEvent) == "role" && recordedEvent.GetProperty("role").GetString() == "Leader");
         elected.GetProperty("cause").GetString().ShouldBe("VotesWon");
         elected.GetProperty("votes").GetArrayLength().ShouldBe(2);
     }
 
     private static string Json(SimulationOptions options, RecordingWindow window) =>
-        Json(RunRecording.Of(new(options), window, CancellationToken.None));
+        Json(RunRecording.Record(new(options), window, CancellationToken.None));
 
     private static string Json(RunRecording recording)
     {

@@ -9,13 +9,13 @@ public sealed class InterruptedChangeTests
     [Fact]
     public void Leaders_are_elected_during_a_joint_configuration()
     {
-        var reached = new CoverageCounts();
+        var coverage = new CoverageCounts();
         for (ulong seed = 1; seed <= 20; seed++)
         {
             var run = new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = Nemesis.All, Changes = true });
-            reached.Add(run.Execute().Reached);
+            coverage.Add(run.Execute().Coverage);
         }
 
-        reached.JointElections.ShouldBeGreaterThan(10, $"{reached.Elections} elections, {reached.JointChanges} changes of voters");
+        coverage.JointElections.ShouldBeGreaterThan(10, $"{coverage.Elections} elections, {coverage.JointChanges} changes of voters");
     }
 }

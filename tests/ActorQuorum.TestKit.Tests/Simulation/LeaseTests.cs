@@ -11,35 +11,35 @@ public sealed class LeaseTests
     [Fact]
     public void Leases_last_long_enough_under_all_faults()
     {
-        var reached = new CoverageCounts();
+        var coverage = new CoverageCounts();
         for (ulong seed = 1; seed <= 40; seed++)
         {
-            reached.Add(new SimulationRun(new()
+            coverage.Add(new SimulationRun(new()
             {
                 Seed = seed, Nodes = seed % 2 == 0 ? 3 : 5, Duration = TimeSpan.FromSeconds(20),
                 Snapshots = true, Changes = seed % 4 == 0, Leases = true,
-            }).Execute().Reached);
+            }).Execute().Coverage);
         }
 
-        reached.KeepAlives.ShouldBeGreaterThan(1000);
-        reached.LeasesExpired.ShouldBeGreaterThan(100);
-        reached.LocksTaken.ShouldBeGreaterThan(100);
+        coverage.KeepAlives.ShouldBeGreaterThan(1000);
+        coverage.LeasesExpired.ShouldBeGreaterThan(100);
+        coverage.LocksTaken.ShouldBeGreaterThan(100);
     }
 
     [Fact]
     public void The_uncommitted_expiry_of_a_lease_has_no_effect()
     {
         var cluster = new SimulatedCluster(3, seed: 1);
-        var old = cluster.RunUntilLeader();
-        Succeed(cluster, cluster.GrantLease(old, Lease, TtlSeconds));
-        Succeed(cluster, cluster.Put(old, "key", "value", lease: Lease));
+        var oldLeader = cluster.RunUntilLeader();
+        ShouldSucceed(cluster, cluster.GrantLease(oldLeader, Lease, TtlSeconds));
+        ShouldSucceed(cluster, cluster.Put(oldLeader, "key", "value", lease: Lease));
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 0.2));
-        var last = old.LogTerms.Count;
-        cluster.Isolate(old);
-        cluster.RunUntil(() => old.LogTerms.Count > last, "the old leader cannot commit the expiry of the lease");
-        cluster.RunUntil(() => cluster.Leader is { } leader && leader != old, "a new leader is elected");
+        var last = oldLeader.LogTerms.Count;
+        cluster.Isolate(oldLeader);
+        cluster.RunUntil(() => oldLeader.LogTerms.Count > last, "the old leader cannot commit the expiry of the lease");
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != oldLeader, "a new leader is elected");
 
-        Succeed(cluster, cluster.KeepAlive(cluster.RunUntilLeader(), Lease));
+        ShouldSucceed(cluster, cluster.KeepAlive(cluster.RunUntilLeader(), Lease));
         cluster.Heal();
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 0.5));
         foreach (var node in cluster.Nodes) node.Content.ShouldContainKey("key");
@@ -51,10 +51,10 @@ public sealed class LeaseTests
     public void A_new_leader_resets_the_TTL_of_a_lease()
     {
         var cluster = new SimulatedCluster(3, seed: 2);
-        var old = cluster.RunUntilLeader();
-        Succeed(cluster, cluster.GrantLease(old, Lease, TtlSeconds));
+        var oldLeader = cluster.RunUntilLeader();
+        ShouldSucceed(cluster, cluster.GrantLease(oldLeader, Lease, TtlSeconds));
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 1));
-        cluster.Crash(old);
+        cluster.Crash(oldLeader);
         cluster.RunUntilLeader();
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 0.5));
         cluster.Leader!.Leases.ShouldBe([Lease]);
@@ -67,11 +67,11 @@ public sealed class LeaseTests
     {
         var cluster = new SimulatedCluster(3, seed: 3, node => node with { Snapshot = new() { Entries = 20, TrailingEntries = 1 } });
         var leader = cluster.RunUntilLeader();
-        Succeed(cluster, cluster.GrantLease(leader, Lease, 30));
-        for (var i = 0; i < 100; i++) Succeed(cluster, cluster.Put(cluster.RunUntilLeader(), "other", $"{i}"));
+        ShouldSucceed(cluster, cluster.GrantLease(leader, Lease, 30));
+        for (var i = 0; i < 100; i++) ShouldSucceed(cluster, cluster.Put(cluster.RunUntilLeader(), "other", $"{i}"));
         foreach (var node in cluster.Nodes) cluster.Crash(node);
         foreach (var node in cluster.Nodes) cluster.Restart(node);
-        Succeed(cluster, cluster.KeepAlive(cluster.RunUntilLeader(), Lease));
+        ShouldSucceed(cluster, cluster.KeepAlive(cluster.RunUntilLeader(), Lease));
         cluster.RunFor(TimeSpan.FromSeconds(31));
         cluster.Leader!.Leases.ShouldBeEmpty();
     }
@@ -81,7 +81,7 @@ public sealed class LeaseTests
     {
         var cluster = new SimulatedCluster(3, seed: 4);
         var follower = cluster.Nodes.First(node => node != cluster.RunUntilLeader());
-        for (var id = 1; id <= 1000; id++) Succeed(cluster, cluster.GrantLease(cluster.Leader!, id, 60));
+        for (var id = 1; id <= 1000; id++) ShouldSucceed(cluster, cluster.GrantLease(cluster.Leader!, id, 60));
         var messages = 0;
         cluster.Delay(_ =>
         {
@@ -94,7 +94,7 @@ public sealed class LeaseTests
         messages.ShouldBeLessThan(200);
     }
 
-    private static void Succeed(SimulatedCluster cluster, SimulatedRequest request)
+    private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
     {
         cluster.RunUntil(() => request.IsEnded, "an answer");
         request.Error.ShouldBeNull(request.Message);

@@ -26,20 +26,20 @@ public sealed class MemberChangeTests
         {
             Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15), Changes = true, Snapshots = snapshots,
         }).Execute();
-        report.Reached.Commits.ShouldBeGreaterThan(0);
+        report.Coverage.Commits.ShouldBeGreaterThan(0);
     }
 
     [Fact]
     public void Some_seeds_add_and_remove_members()
     {
-        var reached = new Invariants.CoverageCounts();
+        var coverage = new Invariants.CoverageCounts();
         for (ulong seed = 200; seed < 206; seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(20), Changes = true })
-                .Execute().Reached);
-        reached.Changes.ShouldBeGreaterThan(60);
-        reached.JointChanges.ShouldBeGreaterThan(10);
-        reached.Joins.ShouldBeGreaterThan(10);
-        reached.AnsweredByNewcomers.ShouldBeGreaterThan(1000, "the history continues across all changes of the members");
+            coverage.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(20), Changes = true })
+                .Execute().Coverage);
+        coverage.Changes.ShouldBeGreaterThan(60);
+        coverage.JointChanges.ShouldBeGreaterThan(10);
+        coverage.Joins.ShouldBeGreaterThan(10);
+        coverage.AnsweredByNewcomers.ShouldBeGreaterThan(1000, "the history continues across all changes of the members");
     }
 
     [Fact]
@@ -50,9 +50,9 @@ public sealed class MemberChangeTests
             .Select(seed => FindReadOfOldValue((ulong)seed))
             .First(found => found.Read is not null);
 
-        Operation<KeyValueInput, KeyValueOutput> gone =
+        Operation<KeyValueInput, KeyValueOutput> emptyRead =
             new(read!.Client, read.Input, KeyValueOutput.Got(null), read.CallTime, read.ReturnTime!.Value);
-        LinearizabilityChecker.Check(new KeyValueModel(), history.Select(operation => operation == read ? gone : operation).ToArray())
+        LinearizabilityChecker.Check(new KeyValueModel(), history.Select(operation => operation == read ? emptyRead : operation).ToArray())
             .IsLinearizable.ShouldBeFalse();
     }
 
@@ -70,18 +70,18 @@ public sealed class MemberChangeTests
     {
         var cluster = new SimulatedCluster(1, seed: 3);
         var first = cluster.RunUntilLeader();
-        Acknowledged(cluster, cluster.Put(first, "a", "1"));
+        ShouldSucceed(cluster, cluster.Put(first, "a", "1"));
         var (second, third) = (cluster.Add(), cluster.Add());
-        Acknowledged(cluster, cluster.Attach(first, second, third));
+        ShouldSucceed(cluster, cluster.Attach(first, second, third));
         cluster.Join(second);
         cluster.Join(third);
         cluster.RunUntilSettled();
         cluster.Voters.ShouldBe(["n1", "n2", "n3"]);
-        Acknowledged(cluster, cluster.Put(second, "b", "2"));
-        Acknowledged(cluster, cluster.Detach(second, first));
+        ShouldSucceed(cluster, cluster.Put(second, "b", "2"));
+        ShouldSucceed(cluster, cluster.Detach(second, first));
         cluster.Voters.ShouldBe(["n2", "n3"]);
         cluster.Crash(first);
-        Acknowledged(cluster, cluster.Put(third, "c", "3"));
+        ShouldSucceed(cluster, cluster.Put(third, "c", "3"));
         cluster.RunUntilConverged();
         third.Content.Keys.Order(StringComparer.Ordinal).ShouldBe(["a", "b", "c"]);
     }
@@ -91,18 +91,18 @@ public sealed class MemberChangeTests
     {
         var cluster = new SimulatedCluster(3, seed: 4);
         var leader = cluster.RunUntilLeader();
-        var gone = cluster.Nodes.First(node => node != leader);
-        Acknowledged(cluster, cluster.Detach(leader, gone));
+        var detachedNode = cluster.Nodes.First(node => node != leader);
+        ShouldSucceed(cluster, cluster.Detach(leader, detachedNode));
         cluster.RunFor(TimeSpan.FromSeconds(3));
-        var refused = cluster.Put(gone, "a", "1");
+        var refused = cluster.Put(detachedNode, "a", "1");
         cluster.RunUntilEnded(refused);
         refused.Error.ShouldBe(QuorumError.NotAMember);
         leader.Role.ShouldBe(ActorQuorum.Role.Leader, "a detached node causes no election");
-        Acknowledged(cluster, cluster.Attach(leader, gone));
+        ShouldSucceed(cluster, cluster.Attach(leader, detachedNode));
         cluster.RunUntilSettled();
         cluster.Voters.Count.ShouldBe(3);
         cluster.RunUntilConverged();
-        Acknowledged(cluster, cluster.Put(gone, "a", "1"));
+        ShouldSucceed(cluster, cluster.Put(detachedNode, "a", "1"));
     }
 
     [Fact]
@@ -110,13 +110,13 @@ public sealed class MemberChangeTests
     {
         var cluster = new SimulatedCluster(3, seed: 5);
         var leader = cluster.RunUntilLeader();
-        var asked = cluster.Nodes.First(node => node != leader);
-        Acknowledged(cluster, cluster.Detach(asked, leader));
+        var receiver = cluster.Nodes.First(node => node != leader);
+        ShouldSucceed(cluster, cluster.Detach(receiver, leader));
         cluster.RunUntilLeader().ShouldNotBe(leader);
         cluster.Voters.ShouldNotContain(leader.Name);
-        var again = cluster.RunUntilLeader();
-        Acknowledged(cluster, cluster.Put(asked, "a", "1"));
-        again.Term.ShouldBeLessThan(5);
+        var newLeader = cluster.RunUntilLeader();
+        ShouldSucceed(cluster, cluster.Put(receiver, "a", "1"));
+        newLeader.Term.ShouldBeLessThan(5);
     }
 
     [Theory]
@@ -129,18 +129,18 @@ public sealed class MemberChangeTests
     {
         var cluster = new SimulatedCluster(3, seed: 6);
         var leader = cluster.RunUntilLeader();
-        var late = cluster.Add();
-        Acknowledged(cluster, cluster.AttachLearners(leader, late));
-        var stranger = cluster.Add();
-        foreach (var asked in cluster.Nodes.Where(node => node.IsRunning))
+        var laggingLearner = cluster.Add();
+        ShouldSucceed(cluster, cluster.AttachLearners(leader, laggingLearner));
+        var nonMember = cluster.Add();
+        foreach (var receiver in cluster.Nodes.Where(node => node.IsRunning))
         {
             var refused = change switch
             {
-                "attach" => cluster.Attach(asked, leader),
-                "detach non-member" => cluster.Detach(asked, stranger),
-                "detach all" => cluster.Detach(asked, [.. cluster.Nodes.Take(3)]),
-                "promote voter" => cluster.Promote(asked, leader),
-                _ => cluster.Promote(asked, late),
+                "attach" => cluster.Attach(receiver, leader),
+                "detach non-member" => cluster.Detach(receiver, nonMember),
+                "detach all" => cluster.Detach(receiver, [.. cluster.Nodes.Take(3)]),
+                "promote voter" => cluster.Promote(receiver, leader),
+                _ => cluster.Promote(receiver, laggingLearner),
             };
             cluster.RunUntilEnded(refused);
             refused.Error.ShouldBe(error);
@@ -156,21 +156,21 @@ public sealed class MemberChangeTests
         var cluster = new SimulatedCluster(3, seed: 8);
         var leader = cluster.RunUntilLeader();
         SimulatedNode[] newcomers = [cluster.Add(), cluster.Add(), cluster.Add()];
-        Acknowledged(cluster, cluster.Attach(leader, newcomers));
+        ShouldSucceed(cluster, cluster.Attach(leader, newcomers));
         foreach (var newcomer in newcomers) cluster.Join(newcomer);
         cluster.RunUntilSettled();
         foreach (var founder in new[] { "n2", "n3" })
         {
-            Acknowledged(cluster, cluster.Detach(newcomers[0], cluster[founder]));
+            ShouldSucceed(cluster, cluster.Detach(newcomers[0], cluster[founder]));
             cluster.Crash(cluster[founder]);
         }
 
-        var lost = cluster["n1"];
-        cluster.Crash(lost);
-        cluster.RunUntil(() => cluster.Leader is { } next && next != lost, "another leader");
-        cluster.Wipe(lost);
-        cluster.Restart(lost);
-        cluster.RunUntil(() => lost.CanVote, "accepted by a leader that its configuration file does not list");
+        var wipedNode = cluster["n1"];
+        cluster.Crash(wipedNode);
+        cluster.RunUntil(() => cluster.Leader is { } next && next != wipedNode, "another leader");
+        cluster.Wipe(wipedNode);
+        cluster.Restart(wipedNode);
+        cluster.RunUntil(() => wipedNode.CanVote, "accepted by a leader that its configuration file does not list");
         cluster.RunUntilConverged();
     }
 
@@ -199,14 +199,14 @@ public sealed class MemberChangeTests
     private static bool MayBeDeleted(
         IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> history, Operation<KeyValueInput, KeyValueOutput> read)
     {
-        var written = history
+        var writtenAt = history
             .First(operation => operation.Input.Kind == KeyValueOperation.Put && operation.Input.Value == read.Outcome.Output.Value)
             .CallTime;
         return history.Any(operation => operation.Input.Kind == KeyValueOperation.Delete && operation.Input.Key == read.Input.Key
-            && operation.CallTime < read.ReturnTime && (operation.ReturnTime ?? long.MaxValue) > written);
+            && operation.CallTime < read.ReturnTime && (operation.ReturnTime ?? long.MaxValue) > writtenAt);
     }
 
-    private static void Acknowledged(SimulatedCluster cluster, SimulatedRequest request)
+    private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
     {
         cluster.RunUntilEnded(request);
         request.Error.ShouldBeNull(request.Message);

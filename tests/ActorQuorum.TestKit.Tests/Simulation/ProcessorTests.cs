@@ -22,16 +22,16 @@ public sealed class ProcessorTests
     {
         var cluster = new SimulatedCluster(3, seed, build: AddCounter);
         cluster.RunUntilLeader();
-        var chance = new Random((int)seed);
+        var random = new Random((int)seed);
         var requests = new List<SimulatedRequest>();
         for (var round = 0; round < 12; round++)
         {
-            var victim = cluster.Nodes[chance.Next(3)];
+            var victim = cluster.Nodes[random.Next(3)];
             if (round % 3 == 1) cluster.Isolate(victim);
             if (round % 3 == 2) cluster.Crash(victim, CrashMode.LoseUnsynced);
             foreach (var node in cluster.Nodes.Where(node => node.IsRunning))
                 requests.AddRange(Enumerable.Range(0, 5).Select(i => cluster.Enqueue(node, "add", i == 4 ? "one" : "1")));
-            cluster.RunFor(Second * (0.05 + (0.4 * chance.NextDouble())));
+            cluster.RunFor(Second * (0.05 + (0.4 * random.NextDouble())));
             cluster.Heal();
             if (!victim.IsRunning) cluster.Restart(victim);
         }
@@ -39,14 +39,14 @@ public sealed class ProcessorTests
         cluster.RunUntil(() => requests.TrueForAll(request => request.IsEnded), "every request completes", withinSeconds: 30);
         cluster.RunUntilConverged();
 
-        var counted = requests.Where(request => request.Result is { IsSuccess: true })
+        var sums = requests.Where(request => request.Result is { IsSuccess: true })
             .Select(request => new Bytes(request.Result!.Payload).ToString()).ToArray();
-        counted.Length.ShouldBeGreaterThan(20);
-        counted.ShouldBeUnique();
+        sums.Length.ShouldBeGreaterThan(20);
+        sums.ShouldBeUnique();
         requests.Where(request => request.Result is { IsSuccess: false })
             .ShouldAllBe(request => request.Result!.Code == 10 && request.Result.Error!.Contains("'one' is not a number"));
         var sum = int.Parse(cluster.Nodes[0].Content["sum"], CultureInfo.InvariantCulture);
-        sum.ShouldBeInRange(counted.Length, requests.Count * 4 / 5);
+        sum.ShouldBeInRange(sums.Length, requests.Count * 4 / 5);
         cluster.Nodes.Select(node => node.Digest).Distinct().ShouldHaveSingleItem();
         cluster.Nodes[0].Content.Count.ShouldBe(1, "the writes of a refused command are discarded");
     }

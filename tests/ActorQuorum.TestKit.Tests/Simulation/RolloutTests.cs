@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 public sealed class RolloutTests
 {
     /// <summary>Enough time for a heartbeat and its answer.</summary>
-    private static readonly TimeSpan s_moment = TimeSpan.FromMilliseconds(60);
+    private static readonly TimeSpan s_heartbeatRoundTrip = TimeSpan.FromMilliseconds(60);
 
     [Theory]
     [InlineData(1)]
@@ -20,18 +20,18 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(seed);
         var leader = cluster.RunUntilLeader();
-        var late = cluster.Nodes.First(node => node != leader);
-        Swap(cluster, late);
+        var outdatedNode = cluster.Nodes.First(node => node != leader);
+        RestartWithBuild(cluster, outdatedNode);
         Settle(cluster);
 
-        foreach (var asked in cluster.Nodes)
-            Refusal(cluster, asked).ShouldBe($"{late.Name} runs a build without processor 'new': roll the build out there first");
-        foreach (var asked in cluster.Nodes) Call(cluster, asked, "old").Result!.IsSuccess.ShouldBeTrue();
+        foreach (var receiver in cluster.Nodes)
+            GetRejection(cluster, receiver).ShouldBe($"{outdatedNode.Name} runs a build without processor 'new': roll the build out there first");
+        foreach (var receiver in cluster.Nodes) Call(cluster, receiver, "old").Result!.IsSuccess.ShouldBeTrue();
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
 
-        Swap(cluster, late, "new");
+        RestartWithBuild(cluster, outdatedNode, "new");
         Settle(cluster);
-        foreach (var asked in cluster.Nodes) Call(cluster, asked).Result!.IsSuccess.ShouldBeTrue();
+        foreach (var receiver in cluster.Nodes) Call(cluster, receiver).Result!.IsSuccess.ShouldBeTrue();
         Settle(cluster);
         cluster.Nodes.ShouldAllBe(node => node.Content["new"] == "3" && node.Content["old"] == "3");
     }
@@ -41,27 +41,27 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(4);
         var leader = cluster.RunUntilLeader();
-        var down = cluster.Nodes.First(node => node != leader);
-        Swap(cluster, down);
+        var stoppedNode = cluster.Nodes.First(node => node != leader);
+        RestartWithBuild(cluster, stoppedNode);
         Settle(cluster);
-        Refusal(cluster, leader).ShouldStartWith(down.Name);
-        cluster.Crash(down, CrashMode.LoseUnsynced);
-        cluster.RunFor(s_moment);
+        GetRejection(cluster, leader).ShouldStartWith(stoppedNode.Name);
+        cluster.Crash(stoppedNode, CrashMode.LoseUnsynced);
+        cluster.RunFor(s_heartbeatRoundTrip);
 
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
 
-        cluster.Restart(down);
-        cluster.RunUntil(() => !down.IsRunning, "the member stops");
-        down.Failure!.Message.ShouldContain("needs the processor 'new', which this program does not have");
-        cluster.Crash(down, CrashMode.ProcessOnly);
-        cluster.RunFor(s_moment);
+        cluster.Restart(stoppedNode);
+        cluster.RunUntil(() => !stoppedNode.IsRunning, "the member stops");
+        stoppedNode.Failure!.Message.ShouldContain("needs the processor 'new', which this program does not have");
+        cluster.Crash(stoppedNode, CrashMode.ProcessOnly);
+        cluster.RunFor(s_heartbeatRoundTrip);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("the others are a majority");
 
         // Now its log has the entry, so it does not even start.
-        Should.Throw<IOException>(() => cluster.Restart(down)).Message.ShouldContain("the processor 'new' (entry ");
-        Swap(cluster, down, "new");
+        Should.Throw<IOException>(() => cluster.Restart(stoppedNode)).Message.ShouldContain("the processor 'new' (entry ");
+        RestartWithBuild(cluster, stoppedNode, "new");
         Settle(cluster);
-        down.Content["new"].ShouldBe("2");
+        stoppedNode.Content["new"].ShouldBe("2");
     }
 
     [Fact]
@@ -69,12 +69,12 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(5);
         var leader = cluster.RunUntilLeader();
-        var cut = cluster.Nodes.First(node => node != leader);
-        Swap(cluster, cut);
+        var isolatedNode = cluster.Nodes.First(node => node != leader);
+        RestartWithBuild(cluster, isolatedNode);
         Settle(cluster);
-        cluster.Isolate(cut);
-        Refusal(cluster, leader).ShouldStartWith(cut.Name);
-        cluster.RunFor(new ElectionOptions().Timeout + s_moment);
+        cluster.Isolate(isolatedNode);
+        GetRejection(cluster, leader).ShouldStartWith(isolatedNode.Name);
+        cluster.RunFor(new ElectionOptions().Timeout + s_heartbeatRoundTrip);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
     }
 
@@ -84,17 +84,17 @@ public sealed class RolloutTests
         // The older build can start only because a snapshot covers the commands that it cannot apply.
         var cluster = Cluster(6, options => options with { Snapshot = new() { Entries = 20, TrailingEntries = 5 } });
         var leader = cluster.RunUntilLeader();
-        var back = cluster.Nodes.First(node => node != leader);
+        var rolledBackNode = cluster.Nodes.First(node => node != leader);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
         for (var i = 0; i < 50; i++) cluster.Put(leader, $"k{i}", "v");
         Settle(cluster);
-        cluster.RunUntil(() => back.SnapshotIndex > 20, "a snapshot");
+        cluster.RunUntil(() => rolledBackNode.SnapshotIndex > 20, "a snapshot");
 
-        Swap(cluster, back);
+        RestartWithBuild(cluster, rolledBackNode);
         Settle(cluster);
 
-        Refusal(cluster, leader).ShouldBe($"{back.Name} runs a build without processor 'new': roll the build out there first");
-        Refusal(cluster, back).ShouldStartWith(back.Name);
+        GetRejection(cluster, leader).ShouldBe($"{rolledBackNode.Name} runs a build without processor 'new': roll the build out there first");
+        GetRejection(cluster, rolledBackNode).ShouldStartWith(rolledBackNode.Name);
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
     }
 
@@ -107,31 +107,31 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(seed);
         var leader = cluster.RunUntilLeader();
-        var late = cluster.Nodes.First(node => node != leader);
-        var other = cluster.Nodes.First(node => node != leader && node != late);
-        Swap(cluster, late);
+        var outdatedNode = cluster.Nodes.First(node => node != leader);
+        var other = cluster.Nodes.First(node => node != leader && node != outdatedNode);
+        RestartWithBuild(cluster, outdatedNode);
         Settle(cluster);
 
         // The old leader crashes, and the pending commands reach the new leader in its first turn. If the new leader itself lacks
         // the processor, it rejects them immediately.
         cluster.Crash(leader, CrashMode.LoseUnsynced);
-        SimulatedRequest[] waiting = [cluster.Enqueue(other, "new", "1"), cluster.Enqueue(late, "new", "1")];
+        SimulatedRequest[] waiting = [cluster.Enqueue(other, "new", "1"), cluster.Enqueue(outdatedNode, "new", "1")];
         cluster.RunUntil(() => waiting.All(request => request.IsEnded), "answers");
 
         waiting.ShouldAllBe(request => request.Error == QuorumError.UnknownProcessor);
         waiting.Select(request => request.Message).Distinct().ShouldHaveSingleItem();
-        waiting[0].Message!.ShouldContain(late.Name);
+        waiting[0].Message!.ShouldContain(outdatedNode.Name);
         cluster.Restart(leader);
         Settle(cluster);
-        Refusal(cluster, other).ShouldContain(late.Name);
+        GetRejection(cluster, other).ShouldContain(outdatedNode.Name);
         cluster.HandOver(cluster.Leader!);
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        Refusal(cluster, other).ShouldContain(late.Name);
+        GetRejection(cluster, other).ShouldContain(outdatedNode.Name);
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
 
-        Swap(cluster, late, "new");
+        RestartWithBuild(cluster, outdatedNode, "new");
         Settle(cluster);
-        Call(cluster, late).Result!.IsSuccess.ShouldBeTrue();
+        Call(cluster, outdatedNode).Result!.IsSuccess.ShouldBeTrue();
     }
 
     [Theory]
@@ -141,14 +141,14 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(7);
         var leader = cluster.RunUntilLeader();
-        var late = cluster.Nodes.First(node => node != leader);
-        var lost = 0;
-        cluster.Drop(message => message.Kind == kind && (message.From == late.Name || message.To == late.Name) && ++lost < 3);
-        Swap(cluster, late);
+        var outdatedNode = cluster.Nodes.First(node => node != leader);
+        var dropCount = 0;
+        cluster.Drop(message => message.Kind == kind && (message.From == outdatedNode.Name || message.To == outdatedNode.Name) && ++dropCount < 3);
+        RestartWithBuild(cluster, outdatedNode);
         Settle(cluster);
 
-        Refusal(cluster, leader).ShouldBe($"{late.Name} runs a build without processor 'new': roll the build out there first");
-        lost.ShouldBeGreaterThanOrEqualTo(3);
+        GetRejection(cluster, leader).ShouldBe($"{outdatedNode.Name} runs a build without processor 'new': roll the build out there first");
+        dropCount.ShouldBeGreaterThanOrEqualTo(3);
     }
 
     [Fact]
@@ -157,14 +157,14 @@ public sealed class RolloutTests
         // Simulates a member that runs an earlier release and ignores the request.
         var cluster = Cluster(8);
         var leader = cluster.RunUntilLeader();
-        var earlier = cluster.Nodes.First(node => node != leader);
-        cluster.Drop(message => message.Kind == "ProcessorsReply" && message.From == earlier.Name);
-        Swap(cluster, earlier, "new");
+        var legacyNode = cluster.Nodes.First(node => node != leader);
+        cluster.Drop(message => message.Kind == "ProcessorsReply" && message.From == legacyNode.Name);
+        RestartWithBuild(cluster, legacyNode, "new");
         Settle(cluster);
 
         var before = cluster.Now;
-        Refusal(cluster, leader).ShouldStartWith($"{earlier.Name} did not report whether it has processor 'new'");
-        (cluster.Now - before).ShouldBeLessThan(new ElectionOptions().Timeout + s_moment);
+        GetRejection(cluster, leader).ShouldStartWith($"{legacyNode.Name} did not report whether it has processor 'new'");
+        (cluster.Now - before).ShouldBeLessThan(new ElectionOptions().Timeout + s_heartbeatRoundTrip);
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
         cluster.Drop(null);
         cluster.RunFor(TimeSpan.FromSeconds(6));
@@ -176,15 +176,15 @@ public sealed class RolloutTests
     {
         var cluster = Cluster(9);
         var leader = cluster.RunUntilLeader();
-        var changed = cluster.Nodes.First(node => node != leader);
+        var changedNode = cluster.Nodes.First(node => node != leader);
         Call(cluster, leader, "old").Result!.IsSuccess.ShouldBeTrue();
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        cluster.Isolate(changed);
-        Swap(cluster, changed);
+        cluster.Isolate(changedNode);
+        RestartWithBuild(cluster, changedNode);
         cluster.Heal();
         cluster.RunFor(TimeSpan.FromSeconds(6));
 
-        Refusal(cluster, leader).ShouldStartWith(changed.Name);
+        GetRejection(cluster, leader).ShouldStartWith(changedNode.Name);
     }
 
     [Fact]
@@ -200,15 +200,15 @@ public sealed class RolloutTests
         learner.Builder = Build("new");
         cluster.Join(learner);
         Settle(cluster);
-        Swap(cluster, learner, "new", "newer");
+        RestartWithBuild(cluster, learner, "new", "newer");
         Settle(cluster);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
-        foreach (var node in cluster.Nodes.Where(node => node != learner)) Swap(cluster, node, "new", "newer");
-        Swap(cluster, learner, "new");
+        foreach (var node in cluster.Nodes.Where(node => node != learner)) RestartWithBuild(cluster, node, "new", "newer");
+        RestartWithBuild(cluster, learner, "new");
         Settle(cluster);
 
-        Refusal(cluster, cluster.Leader!, "newer").ShouldStartWith(learner.Name);
-        Refusal(cluster, learner, "newer").ShouldStartWith(learner.Name);
+        GetRejection(cluster, cluster.Leader!, "newer").ShouldStartWith(learner.Name);
+        GetRejection(cluster, learner, "newer").ShouldStartWith(learner.Name);
         cluster.RunUntilEnded(cluster.Detach(cluster.Leader!, learner));
         cluster.RunFor(TimeSpan.FromSeconds(3));
         Call(cluster, cluster.Leader!, "newer").Result!.IsSuccess.ShouldBeTrue();
@@ -218,7 +218,7 @@ public sealed class RolloutTests
         new(3, seed, configure, build: builder => Add(builder, "new"));
 
     /// <summary>Restarts a node with another build that has these additional processors.</summary>
-    private static void Swap(SimulatedCluster cluster, SimulatedNode node, params string[] processors)
+    private static void RestartWithBuild(SimulatedCluster cluster, SimulatedNode node, params string[] processors)
     {
         cluster.Crash(node, CrashMode.ProcessOnly);
         node.Builder = Build(processors);
@@ -244,24 +244,24 @@ public sealed class RolloutTests
     private static void Settle(SimulatedCluster cluster)
     {
         cluster.RunUntilConverged();
-        cluster.RunFor(2 * s_moment);
+        cluster.RunFor(2 * s_heartbeatRoundTrip);
     }
 
-    private static SimulatedRequest Call(SimulatedCluster cluster, SimulatedNode asked, string processor = "new")
+    private static SimulatedRequest Call(SimulatedCluster cluster, SimulatedNode receiver, string processor = "new")
     {
-        var request = cluster.Enqueue(asked, processor, default);
+        var request = cluster.Enqueue(receiver, processor, default);
         cluster.RunUntilEnded(request);
         if (request.Result is null) throw new InvalidOperationException($"{request.Error}: {request.Message}");
         return request;
     }
 
-    private static string Refusal(SimulatedCluster cluster, SimulatedNode asked, string processor = "new")
+    private static string GetRejection(SimulatedCluster cluster, SimulatedNode receiver, string processor = "new")
     {
-        var logged = cluster.Leader!.Core.Log.LastIndex;
-        var request = cluster.Enqueue(asked, processor, default);
+        var lastIndex = cluster.Leader!.Core.Log.LastIndex;
+        var request = cluster.Enqueue(receiver, processor, default);
         cluster.RunUntilEnded(request);
         request.Error.ShouldBe(QuorumError.UnknownProcessor);
-        cluster.Leader!.Core.Log.LastIndex.ShouldBe(logged, "nothing was logged");
+        cluster.Leader!.Core.Log.LastIndex.ShouldBe(lastIndex, "nothing was logged");
         return request.Message!;
     }
 }

@@ -11,7 +11,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_one_way_partition_stops_one_direction_only()
     {
-        var (cluster, leader, follower) = Three(seed: 1);
+        var (cluster, leader, follower) = StartThreeNodes(seed: 1);
         cluster.CutOneWay(leader, follower);
         Write(cluster, leader);
         cluster.RunFor(Second / 10);
@@ -23,7 +23,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_dropped_kind_of_message_does_not_arrive()
     {
-        var (cluster, leader, _) = Three(seed: 2);
+        var (cluster, leader, _) = StartThreeNodes(seed: 2);
         cluster.Drop(message => message.Kind == "AppendEntries");
         var put = cluster.Put(leader, "a", "1");
         cluster.RunFor(Second);
@@ -36,7 +36,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void Duplicated_messages_are_harmless()
     {
-        var (cluster, leader, _) = Three(seed: 3);
+        var (cluster, leader, _) = StartThreeNodes(seed: 3);
         cluster.Duplicate(_ => true);
         Write(cluster, leader);
         cluster.RunUntilConverged();
@@ -45,7 +45,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_delayed_message_also_delays_the_following_ones()
     {
-        var (cluster, leader, follower) = Three(seed: 4);
+        var (cluster, leader, follower) = StartThreeNodes(seed: 4);
         cluster.Delay(message => message.To == follower.Name && message.Kind == "AppendEntries" ? Second / 5 : TimeSpan.Zero);
         Write(cluster, leader);
         follower.LogTerms.Count.ShouldBeLessThan(leader.LogTerms.Count);
@@ -56,7 +56,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_slow_disk_delays_only_acknowledgements()
     {
-        var (cluster, leader, _) = Three(seed: 5);
+        var (cluster, leader, _) = StartThreeNodes(seed: 5);
         Write(cluster, leader);
         foreach (var node in cluster.Nodes) node.DiskLatency = new DiskLatency(Second * 0.3, Second * 0.5);
         var put = cluster.Put(leader, "a", "slow", timeoutSeconds: 20);
@@ -72,18 +72,18 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_leader_with_a_hanging_disk_transfers_its_leadership()
     {
-        var (cluster, leader, follower) = Three(seed: 11);
+        var (cluster, leader, follower) = StartThreeNodes(seed: 11);
         leader.DiskLatency = new DiskLatency(Second * 60, Second * 61);
         var stuck = cluster.Put(leader, "a", "stuck", timeoutSeconds: 2);
         cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected");
         cluster.RunUntil(() => stuck.IsEnded, "the write completes");
-        End(cluster, cluster.Put(follower, "b", "2"));
+        ShouldSucceed(cluster, cluster.Put(follower, "b", "2"));
     }
 
     [Fact]
     public void A_command_whose_entry_was_overwritten_is_retried_immediately()
     {
-        var (cluster, leader, _) = Three(seed: 15);
+        var (cluster, leader, _) = StartThreeNodes(seed: 15);
         cluster.Isolate(leader);
         var put = cluster.Put(leader, "a", "1", timeoutSeconds: 60);
         cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected");
@@ -95,7 +95,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void Clock_drift_does_not_affect_results()
     {
-        var (cluster, leader, follower) = Three(seed: 6);
+        var (cluster, leader, follower) = StartThreeNodes(seed: 6);
         leader.ClockDriftPerMillion = 50_000;
         follower.ClockDriftPerMillion = -50_000;
         cluster.RunFor(10 * Second);
@@ -106,19 +106,19 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_compare_and_set_changes_a_key_only_if_it_has_the_expected_value()
     {
-        var (cluster, leader, _) = Three(seed: 7);
-        End(cluster, cluster.CompareAndSet(leader, "a", null, "1"));
-        End(cluster, cluster.CompareAndSet(leader, "a", "other", "2"));
-        End(cluster, cluster.CompareAndSet(leader, "a", "1", "3"));
+        var (cluster, leader, _) = StartThreeNodes(seed: 7);
+        ShouldSucceed(cluster, cluster.CompareAndSet(leader, "a", null, "1"));
+        ShouldSucceed(cluster, cluster.CompareAndSet(leader, "a", "other", "2"));
+        ShouldSucceed(cluster, cluster.CompareAndSet(leader, "a", "1", "3"));
         leader.Content["a"].ShouldBe("3");
-        End(cluster, cluster.Delete(leader, "a"));
+        ShouldSucceed(cluster, cluster.Delete(leader, "a"));
         leader.Content.ContainsKey("a").ShouldBeFalse();
     }
 
     [Fact]
     public void A_client_whose_node_crashes_learns_that_the_outcome_is_unknown()
     {
-        var (cluster, leader, _) = Three(seed: 8);
+        var (cluster, leader, _) = StartThreeNodes(seed: 8);
         var put = cluster.Put(leader, "a", "1");
         cluster.Crash(leader, CrashMode.LoseUnsynced);
         put.Error.ShouldBe(QuorumError.OutcomeUnknown);
@@ -132,7 +132,7 @@ public sealed class SimulatedFaultTests
     [InlineData(CrashMode.Sectors)]
     public void Acknowledged_writes_survive_any_kind_of_crash(CrashMode mode)
     {
-        var (cluster, leader, _) = Three(seed: 9);
+        var (cluster, leader, _) = StartThreeNodes(seed: 9);
         Write(cluster, leader);
         foreach (var node in cluster.Nodes) cluster.Crash(node, mode);
         foreach (var node in cluster.Nodes) cluster.Restart(node);
@@ -142,7 +142,7 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_leadership_transfer_advances_the_term_by_one()
     {
-        var (cluster, leader, _) = Three(seed: 12);
+        var (cluster, leader, _) = StartThreeNodes(seed: 12);
         var term = leader.Term;
         cluster.HandOver(leader);
         cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "a new leader is elected", withinSeconds: 0.2);
@@ -153,13 +153,13 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_stopped_node_restarts_with_all_its_data()
     {
-        var (cluster, leader, follower) = Three(seed: 13);
+        var (cluster, leader, follower) = StartThreeNodes(seed: 13);
         Write(cluster, leader);
         cluster.RunUntilConverged();
         cluster.Stop(follower);
         cluster.RunUntil(() => !follower.IsRunning, "the follower has stopped");
         follower.Failure.ShouldBeNull();
-        cluster.Reached.CleanStops.ShouldBe(1);
+        cluster.Coverage.CleanStops.ShouldBe(1);
         cluster.Restart(follower);
         follower.LogTerms.ShouldBe(leader.LogTerms);
     }
@@ -167,29 +167,29 @@ public sealed class SimulatedFaultTests
     [Fact]
     public void A_CPU_starved_node_is_slow_but_correct()
     {
-        var (cluster, leader, follower) = Three(seed: 14);
-        var began = cluster.Now;
+        var (cluster, leader, follower) = StartThreeNodes(seed: 14);
+        var startedAt = cluster.Now;
         Write(cluster, leader);
-        var healthy = cluster.Now - began;
+        var normalLatency = cluster.Now - startedAt;
         leader.MaxTurnDelay = Second / 20;
-        began = cluster.Now;
+        startedAt = cluster.Now;
         var get = cluster.Get(leader, "a");
-        End(cluster, get);
+        ShouldSucceed(cluster, get);
         get.Value.ShouldBe("1");
-        (cluster.Now - began).ShouldBeGreaterThan(healthy);
+        (cluster.Now - startedAt).ShouldBeGreaterThan(normalLatency);
         leader.MaxTurnDelay = TimeSpan.Zero;
-        End(cluster, cluster.Put(follower, "b", "2"));
+        ShouldSucceed(cluster, cluster.Put(follower, "b", "2"));
     }
 
     [Fact]
     public void A_running_node_can_neither_be_started_nor_wiped()
     {
-        var (cluster, leader, _) = Three(seed: 10);
+        var (cluster, leader, _) = StartThreeNodes(seed: 10);
         Should.Throw<InvalidOperationException>(() => cluster.Restart(leader));
         Should.Throw<InvalidOperationException>(() => cluster.Wipe(leader));
     }
 
-    private static (SimulatedCluster Cluster, SimulatedNode Leader, SimulatedNode Follower) Three(ulong seed)
+    private static (SimulatedCluster Cluster, SimulatedNode Leader, SimulatedNode Follower) StartThreeNodes(ulong seed)
     {
         var cluster = new SimulatedCluster(3, seed);
         var leader = cluster.RunUntilLeader();
@@ -197,9 +197,9 @@ public sealed class SimulatedFaultTests
         return (cluster, leader, cluster.Nodes.First(node => node != leader));
     }
 
-    private static void Write(SimulatedCluster cluster, SimulatedNode node) => End(cluster, cluster.Put(node, "a", "1"));
+    private static void Write(SimulatedCluster cluster, SimulatedNode node) => ShouldSucceed(cluster, cluster.Put(node, "a", "1"));
 
-    private static void End(SimulatedCluster cluster, SimulatedRequest request)
+    private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
     {
         cluster.RunUntil(() => request.IsEnded, "the request completes");
         request.Error.ShouldBeNull(request.Message);

@@ -15,7 +15,7 @@ public sealed class SimulationRunTests
     public void All_guarantees_hold_under_all_faults(ulong seed)
     {
         var report = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15) }).Execute();
-        report.Reached.Commits.ShouldBeGreaterThan(0);
+        report.Coverage.Commits.ShouldBeGreaterThan(0);
     }
 
     [Theory]
@@ -55,13 +55,13 @@ public sealed class SimulationRunTests
     public void Flipped_bits_are_repaired_under_all_faults_but_solo()
     {
         var faults = Nemesis.All.Remove(FaultKind.Solo);
-        var reached = new Invariants.CoverageCounts();
+        var coverage = new Invariants.CoverageCounts();
         for (var seed = 1UL; seed <= 12; seed++)
-            reached.Add(new SimulationRun(new()
+            coverage.Add(new SimulationRun(new()
             {
                 Seed = seed, Faults = faults, Duration = TimeSpan.FromSeconds(15), Snapshots = true, CompactsItself = true,
-            }).Execute().Reached);
-        reached.Repairs.ShouldBeGreaterThan(0);
+            }).Execute().Coverage);
+        coverage.Repairs.ShouldBeGreaterThan(0);
     }
 
     [Theory]
@@ -72,28 +72,28 @@ public sealed class SimulationRunTests
     [InlineData(7)]
     public void All_guarantees_hold_in_clusters_of_any_size(int nodes) =>
         new SimulationRun(new() { Seed = 11, Nodes = nodes, Duration = TimeSpan.FromSeconds(10) })
-            .Execute().Reached.Commits.ShouldBeGreaterThan(0);
+            .Execute().Coverage.Commits.ShouldBeGreaterThan(0);
 
     [Fact]
     public void Without_faults_almost_all_operations_succeed_under_one_leader()
     {
-        var reached = new SimulationRun(new() { Seed = 5, Faults = [], Duration = TimeSpan.FromSeconds(20) }).Execute().Reached;
-        reached.Elections.ShouldBe(1);
-        reached.Unknown.ShouldBe(0);
-        reached.Answered.ShouldBeGreaterThan(1000);
+        var coverage = new SimulationRun(new() { Seed = 5, Faults = [], Duration = TimeSpan.FromSeconds(20) }).Execute().Coverage;
+        coverage.Elections.ShouldBe(1);
+        coverage.Unknown.ShouldBe(0);
+        coverage.Answered.ShouldBeGreaterThan(1000);
     }
 
     [Fact]
     public void The_same_seed_gives_the_same_trace_when_runs_execute_in_parallel()
     {
         ulong Hash(ulong seed) => new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(5) }).Execute().TraceHash;
-        var alone = Hash(3);
+        var expected = Hash(3);
         var hashes = new ulong[4];
         Parallel.For(0, hashes.Length, i => hashes[i] = Hash(i % 2 == 0 ? 3UL : 4UL));
-        hashes[0].ShouldBe(alone);
-        hashes[2].ShouldBe(alone);
+        hashes[0].ShouldBe(expected);
+        hashes[2].ShouldBe(expected);
         hashes[1].ShouldBe(hashes[3]);
-        hashes[1].ShouldNotBe(alone);
+        hashes[1].ShouldNotBe(expected);
     }
 
     /// <summary>
@@ -105,7 +105,7 @@ public sealed class SimulationRunTests
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
         using var other = Process.Start(
             new ProcessStartInfo(host, [typeof(TraceProgram).Assembly.Location, "3"]) { RedirectStandardOutput = true })!;
-        var hash = TraceProgram.HashOf(3);
+        var hash = TraceProgram.ComputeTraceHash(3);
         var printed = await other.StandardOutput.ReadToEndAsync();
         printed.Trim().ShouldBe($"{hash}");
     }
@@ -117,7 +117,7 @@ public sealed class SimulationRunTests
     [InlineData(4)]
     public void Encoded_messages_have_the_same_effect_as_the_originals(ulong seed)
     {
-        ulong HashOf(bool isEncoded)
+        ulong ComputeTraceHash(bool isEncoded)
         {
             var run = new SimulationRun(
                 new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), Snapshots = true, Changes = true });
@@ -125,7 +125,7 @@ public sealed class SimulationRunTests
             return run.Execute().TraceHash;
         }
 
-        HashOf(isEncoded: true).ShouldBe(HashOf(isEncoded: false));
+        ComputeTraceHash(isEncoded: true).ShouldBe(ComputeTraceHash(isEncoded: false));
     }
 
     [Fact]
@@ -141,37 +141,37 @@ public sealed class SimulationRunTests
     [Fact]
     public void Each_seed_has_its_own_selection_of_faults()
     {
-        Nemesis Of(ulong seed) => new(new SimulatedCluster(3, seed), seed, Nemesis.All);
-        var weights = Enumerable.Range(1, 40).Select(seed => string.Join(' ', Nemesis.All.Select(Of((ulong)seed).WeightOf))).ToArray();
+        Nemesis CreateNemesis(ulong seed) => new(new SimulatedCluster(3, seed), seed, Nemesis.All);
+        var weights = Enumerable.Range(1, 40).Select(seed => string.Join(' ', Nemesis.All.Select(CreateNemesis((ulong)seed).GetWeight))).ToArray();
         weights.Distinct().Count().ShouldBe(weights.Length);
         weights.SelectMany(line => line.Split(' ')).Distinct().Order(StringComparer.Ordinal).ShouldBe(["0", "1", "2", "4", "8"]);
-        Nemesis.All.Where(fault => Of(1).WeightOf(fault) > 0).ShouldBe(Of(1).Faults);
+        Nemesis.All.Where(fault => CreateNemesis(1).GetWeight(fault) > 0).ShouldBe(CreateNemesis(1).Faults);
     }
 
     [Fact]
     public void A_range_of_seeds_covers_all_faults_and_their_effects()
     {
-        var reached = new Invariants.CoverageCounts();
+        var coverage = new Invariants.CoverageCounts();
         var faults = new HashSet<FaultKind>();
         for (ulong seed = 100; seed < 130; seed++)
         {
             var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10) });
-            reached.Add(run.Execute().Reached);
+            coverage.Add(run.Execute().Coverage);
             faults.UnionWith(run.Faults);
         }
 
         // No bits flip in runs where a node can go solo.
         faults.Count.ShouldBe(Nemesis.All.Length - 1);
-        reached.Elections.ShouldBeGreaterThan(30);
-        reached.StepDowns.ShouldBeGreaterThan(0);
-        reached.Truncations.ShouldBeGreaterThan(0);
-        reached.CrashesMidWrite.ShouldBeGreaterThan(0);
-        reached.PartitionsHealed.ShouldBeGreaterThan(0);
-        reached.CleanStops.ShouldBeGreaterThan(0);
-        reached.Wipes.ShouldBeGreaterThan(0);
-        reached.DamageRefused.ShouldBeGreaterThan(0);
-        reached.Resets.ShouldBeGreaterThan(0);
-        reached.Solos.ShouldBeGreaterThan(0);
-        reached.Unknown.ShouldBeGreaterThan(0);
+        coverage.Elections.ShouldBeGreaterThan(30);
+        coverage.StepDowns.ShouldBeGreaterThan(0);
+        coverage.Truncations.ShouldBeGreaterThan(0);
+        coverage.CrashesMidWrite.ShouldBeGreaterThan(0);
+        coverage.PartitionsHealed.ShouldBeGreaterThan(0);
+        coverage.CleanStops.ShouldBeGreaterThan(0);
+        coverage.Wipes.ShouldBeGreaterThan(0);
+        coverage.DamageRefused.ShouldBeGreaterThan(0);
+        coverage.Resets.ShouldBeGreaterThan(0);
+        coverage.Solos.ShouldBeGreaterThan(0);
+        coverage.Unknown.ShouldBeGreaterThan(0);
     }
 }

@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 [Trait("Row", "RP-8")]
 public sealed class SnapshotTests
 {
-    private static readonly SnapshotOptions s_often =
+    private static readonly SnapshotOptions s_frequentSnapshots =
         new() { Entries = 40, TrailingEntries = 10, ChunkSizeBytes = 256, RateBytes = 1 << 20 };
 
     [Fact]
@@ -24,7 +24,7 @@ public sealed class SnapshotTests
             node.Content.Count.ShouldBe(200);
         }
 
-        cluster.Reached.Snapshots.ShouldBeGreaterThan(9);
+        cluster.Coverage.Snapshots.ShouldBeGreaterThan(9);
     }
 
     [Fact]
@@ -47,18 +47,18 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 3, storage);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        Fill(cluster, 300, "meanwhile", away);
-        cluster.Leader!.LogBaseIndex.ShouldBeGreaterThan(away.CommitIndex);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        Fill(cluster, 300, "meanwhile", laggingNode);
+        cluster.Leader!.LogBaseIndex.ShouldBeGreaterThan(laggingNode.CommitIndex);
         cluster.Heal();
         cluster.RunUntilConverged(20);
 
-        away.LogBaseIndex.ShouldBeGreaterThan(100);
-        cluster.Reached.Installs.ShouldBe(1);
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        laggingNode.LogBaseIndex.ShouldBeGreaterThan(100);
+        cluster.Coverage.Installs.ShouldBe(1);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
         Fill(cluster, 20, "again");
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
@@ -66,19 +66,19 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 4, rateBytes: 20_000);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        FillUntilGone(cluster, away);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
         cluster.RunFor(TimeSpan.FromSeconds(1));
         cluster.RunUntilLeader();
-        var elections = cluster.Reached.Elections;
-        var began = cluster.Now;
+        var elections = cluster.Coverage.Elections;
+        var startedAt = cluster.Now;
         cluster.RunUntilConverged(60);
 
-        (cluster.Now - began).ShouldBeGreaterThan(TimeSpan.FromSeconds(2), "the rate of the transfer was limited");
-        cluster.Reached.Elections.ShouldBe(elections);
-        cluster.Reached.Installs.ShouldBe(1);
+        (cluster.Now - startedAt).ShouldBeGreaterThan(TimeSpan.FromSeconds(2), "the rate of the transfer was limited");
+        cluster.Coverage.Elections.ShouldBe(elections);
+        cluster.Coverage.Installs.ShouldBe(1);
     }
 
     /// <summary>
@@ -93,15 +93,15 @@ public sealed class SnapshotTests
         var cluster = new SimulatedCluster(
             3, seed: 13, node => node with { Snapshot = new() { Entries = 40, TrailingEntries = 10, ChunkSizeBytes = chunkBytes } });
         cluster.RunUntilLeader();
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        Fill(cluster, 100, "meanwhile", away, valueBytes: 100_000);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        Fill(cluster, 100, "meanwhile", laggingNode, valueBytes: 100_000);
         cluster.Heal();
-        cluster.RunUntil(() => away.Role == Role.Follower, "the node has a leader");
+        cluster.RunUntil(() => laggingNode.Role == Role.Follower, "the node has a leader");
         cluster.RunUntil(
-            () => away.Role != Role.Follower || cluster.Reached.Installs > 0, "the snapshot arrives or the leader is lost", 60);
+            () => laggingNode.Role != Role.Follower || cluster.Coverage.Installs > 0, "the snapshot arrives or the leader is lost", 60);
 
-        (away.Role == Role.Follower).ShouldBe(isLeaderHeard);
+        (laggingNode.Role == Role.Follower).ShouldBe(isLeaderHeard);
     }
 
     [Fact]
@@ -109,17 +109,17 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 5);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        Fill(cluster, 300, "meanwhile", away, valueBytes: 200);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        Fill(cluster, 300, "meanwhile", laggingNode, valueBytes: 200);
         cluster.Heal();
         (cluster.Network.SnapshotCutPerThousand, cluster.Network.DamagedPerThousand) = (20, 20);
         cluster.RunUntilConverged(60);
 
-        cluster.Reached.ChunksDamaged.ShouldBeGreaterThan(0);
-        cluster.Reached.SnapshotsCut.ShouldBeGreaterThan(0);
-        cluster.Reached.Installs.ShouldBe(1);
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        cluster.Coverage.ChunksDamaged.ShouldBeGreaterThan(0);
+        cluster.Coverage.SnapshotsCut.ShouldBeGreaterThan(0);
+        cluster.Coverage.Installs.ShouldBe(1);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
@@ -127,34 +127,34 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 12);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        Fill(cluster, 300, "meanwhile", away);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        Fill(cluster, 300, "meanwhile", laggingNode);
         cluster.Heal();
         cluster.Network.MisreadPerThousand = 1000;
-        cluster.RunUntil(() => cluster.Reached.ChunksMisread > 100, "many chunks were misread", 60);
+        cluster.RunUntil(() => cluster.Coverage.ChunksMisread > 100, "many chunks were misread", 60);
         cluster.RunFor(TimeSpan.FromSeconds(5));
-        cluster.Reached.Installs.ShouldBe(0);
+        cluster.Coverage.Installs.ShouldBe(0);
 
         cluster.Network.MisreadPerThousand = 0;
         cluster.RunUntilConverged(60);
-        cluster.Reached.Installs.ShouldBe(1);
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        cluster.Coverage.Installs.ShouldBe(1);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
     public void Some_seeds_damage_and_install_snapshots()
     {
-        var reached = new CoverageCounts();
+        var coverage = new CoverageCounts();
         for (ulong seed = 300; seed < 350 && !IsAllReached(); seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true })
-                .Execute().Reached);
-        reached.SnapshotsCut.ShouldBeGreaterThan(0);
-        reached.ChunksDamaged.ShouldBeGreaterThan(0);
-        reached.ChunksMisread.ShouldBeGreaterThan(0);
-        reached.Installs.ShouldBeGreaterThan(0);
+            coverage.Add(new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true })
+                .Execute().Coverage);
+        coverage.SnapshotsCut.ShouldBeGreaterThan(0);
+        coverage.ChunksDamaged.ShouldBeGreaterThan(0);
+        coverage.ChunksMisread.ShouldBeGreaterThan(0);
+        coverage.Installs.ShouldBeGreaterThan(0);
 
-        bool IsAllReached() => reached is { SnapshotsCut: > 0, ChunksDamaged: > 0, ChunksMisread: > 0, Installs: > 0 };
+        bool IsAllReached() => coverage is { SnapshotsCut: > 0, ChunksDamaged: > 0, ChunksMisread: > 0, Installs: > 0 };
     }
 
     [Fact]
@@ -162,19 +162,19 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 6, rateBytes: 30_000);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        FillUntilGone(cluster, away);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
-        cluster.RunUntil(() => PartBytes(away) > 30_000, "a part has arrived", 60);
-        cluster.Crash(away, CrashMode.ProcessOnly);
-        var had = PartBytes(away);
-        cluster.Restart(away);
-        cluster.RunUntil(() => PartBytes(away) > had, "the transfer resumes", 20);
+        cluster.RunUntil(() => PartBytes(laggingNode) > 30_000, "a part has arrived", 60);
+        cluster.Crash(laggingNode, CrashMode.ProcessOnly);
+        var bytesBeforeRestart = PartBytes(laggingNode);
+        cluster.Restart(laggingNode);
+        cluster.RunUntil(() => PartBytes(laggingNode) > bytesBeforeRestart, "the transfer resumes", 20);
         cluster.RunUntilConverged(60);
 
-        cluster.Reached.Installs.ShouldBe(1);
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        cluster.Coverage.Installs.ShouldBe(1);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
@@ -182,27 +182,27 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 10, rateBytes: 30_000);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        FillUntilGone(cluster, away);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
-        cluster.RunUntil(() => PartBytes(away) > 30_000, "a part has arrived", 60);
-        var former = cluster.Leader!;
-        cluster.HandOver(former);
-        cluster.RunUntil(() => cluster.Leader is { } leader && leader != former, "a new leader is elected", 20);
-        var late = 0;
+        cluster.RunUntil(() => PartBytes(laggingNode) > 30_000, "a part has arrived", 60);
+        var oldLeader = cluster.Leader!;
+        cluster.HandOver(oldLeader);
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != oldLeader, "a new leader is elected", 20);
+        var lateReplies = 0;
         cluster.RunFor(TimeSpan.FromMilliseconds(100));
         cluster.Drop(message =>
         {
             // The receiver replies to every snapshot message, so a reply means that the old leader is still sending.
-            if (message is { Kind: "SnapshotProgress" } && message.To == former.Name) late++;
+            if (message is { Kind: "SnapshotProgress" } && message.To == oldLeader.Name) lateReplies++;
             return false;
         });
         cluster.RunUntilConverged(60);
 
-        late.ShouldBe(0);
-        cluster.Reached.Installs.ShouldBe(1);
-        away.Digest.ShouldBe(cluster.Leader!.Digest);
+        lateReplies.ShouldBe(0);
+        cluster.Coverage.Installs.ShouldBe(1);
+        laggingNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
@@ -210,23 +210,23 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 11);
         Fill(cluster, 10);
-        var away = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(away);
-        Fill(cluster, 300, "meanwhile", away);
+        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(laggingNode);
+        Fill(cluster, 300, "meanwhile", laggingNode);
         cluster.Heal();
-        var (answers, late) = (0, 0);
+        var (answers, lateReplies) = (0, 0);
         cluster.Drop(message =>
         {
             if (message.Kind != "SnapshotProgress") return false;
-            if (cluster.Reached.Installs > 0) late++;
+            if (cluster.Coverage.Installs > 0) lateReplies++;
             return answers++ > 0;
         });
         cluster.RunUntilConverged(60);
         cluster.RunFor(TimeSpan.FromSeconds(20));
 
         answers.ShouldBeGreaterThan(1, "the acknowledgement was lost");
-        late.ShouldBe(0, "a repeated offer would have caused a reply");
-        cluster.Reached.Installs.ShouldBe(1);
+        lateReplies.ShouldBe(0, "a repeated offer would have caused a reply");
+        cluster.Coverage.Installs.ShouldBe(1);
     }
 
     [Fact]
@@ -234,15 +234,15 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 7);
         Fill(cluster, 200);
-        var lost = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Crash(lost);
-        cluster.Wipe(lost);
-        cluster.Restart(lost);
+        var wipedNode = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Crash(wipedNode);
+        cluster.Wipe(wipedNode);
+        cluster.Restart(wipedNode);
         cluster.RunUntilConverged(30);
-        cluster.RunUntil(() => lost.CanVote, "the node can vote again", 20);
+        cluster.RunUntil(() => wipedNode.CanVote, "the node can vote again", 20);
 
-        lost.LogBaseIndex.ShouldBeGreaterThan(100);
-        lost.Digest.ShouldBe(cluster.Leader!.Digest);
+        wipedNode.LogBaseIndex.ShouldBeGreaterThan(100);
+        wipedNode.Digest.ShouldBe(cluster.Leader!.Digest);
     }
 
     [Fact]
@@ -272,16 +272,16 @@ public sealed class SnapshotTests
     [InlineData(8)]
     public void All_guarantees_hold_with_snapshots_under_all_faults(ulong seed)
     {
-        var reached = new CoverageCounts();
+        var coverage = new CoverageCounts();
         foreach (var part in Enumerable.Range(0, 4))
         {
             var run = new SimulationRun(
                 new() { Seed = (seed * 10) + (ulong)part, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true });
             run.Execute();
-            reached.Add(run.Cluster.Reached);
+            coverage.Add(run.Cluster.Coverage);
         }
 
-        reached.Snapshots.ShouldBeGreaterThan(0);
+        coverage.Snapshots.ShouldBeGreaterThan(0);
     }
 
     [Fact]
@@ -300,7 +300,7 @@ public sealed class SnapshotTests
             3, seed, node => node with
             {
                 Storage = storage,
-                Snapshot = s_often with { RateBytes = rateBytes, Entries = entries },
+                Snapshot = s_frequentSnapshots with { RateBytes = rateBytes, Entries = entries },
                 Log = node.Log with { SegmentSizeBytes = 4096, ReserveBytes = 20_000 },
             });
         cluster.RunUntilLeader();
@@ -308,28 +308,28 @@ public sealed class SnapshotTests
     }
 
     /// <summary>Writes until the leader has compacted entries that the node still needs. The rate limit makes this slow.</summary>
-    private static void FillUntilGone(SimulatedCluster cluster, SimulatedNode away)
+    private static void FillUntilCompacted(SimulatedCluster cluster, SimulatedNode laggingNode)
     {
         for (var i = 0; i == 0 || cluster.Leader!.LogBaseIndex <= 250; i++)
         {
-            Fill(cluster, 100, $"meanwhile{i}-", away, valueBytes: 300);
+            Fill(cluster, 100, $"meanwhile{i}-", laggingNode, valueBytes: 300);
             cluster.RunFor(TimeSpan.FromSeconds(60));
         }
 
-        away.CommitIndex.ShouldBeLessThan(250);
+        laggingNode.CommitIndex.ShouldBeLessThan(250);
     }
 
-    private static void Fill(SimulatedCluster cluster, int puts, string prefix = "key", SimulatedNode? without = null, int valueBytes = 20)
+    private static void Fill(SimulatedCluster cluster, int puts, string prefix = "key", SimulatedNode? excludedNode = null, int valueBytes = 20)
     {
         for (var i = 0; i < puts; i++)
         {
-            var leader = cluster.Leader is { } found && found != without ? found : cluster.Nodes.First(node => node != without);
+            var leader = cluster.Leader is { } found && found != excludedNode ? found : cluster.Nodes.First(node => node != excludedNode);
             var put = cluster.Put(leader, $"{prefix}{i}", new string('v', valueBytes), timeoutSeconds: 10);
             cluster.RunUntil(() => put.IsEnded, $"put {i}", 20);
         }
 
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        if (without is null) cluster.RunUntilConverged();
+        if (excludedNode is null) cluster.RunUntilConverged();
     }
 
     private static long PartBytes(SimulatedNode node) =>

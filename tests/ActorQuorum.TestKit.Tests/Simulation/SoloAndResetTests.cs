@@ -17,18 +17,18 @@ public sealed class SoloAndResetTests
     [InlineData(3, true)]
     public void A_solo_node_becomes_leader_in_a_higher_term_with_all_its_data(ulong seed, bool snapshots)
     {
-        var (cluster, node) = StoppedOne(seed, snapshots);
-        var alone = cluster.MakeSolo(node.Node);
-        cluster.Restart(alone);
-        RunUntilAlone(cluster, alone);
+        var (cluster, node) = CreateClusterWithStoppedNode(seed, snapshots);
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
+        RunUntilSoloLeader(cluster, soloNode);
 
-        alone.ClusterId.ShouldNotBe(cluster.Leader!.ClusterId);
-        alone.Term.ShouldBeGreaterThan(node.Term);
-        alone.Core.Membership.Members.Select(member => member.Id).ShouldBe([alone.Id]);
-        alone.Content.ShouldBe(node.Content, ignoreOrder: true);
-        Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
-        var read = cluster.Get(alone, "a9");
-        Acknowledged(cluster, read);
+        soloNode.ClusterId.ShouldNotBe(cluster.Leader!.ClusterId);
+        soloNode.Term.ShouldBeGreaterThan(node.Term);
+        soloNode.Core.Membership.Members.Select(member => member.Id).ShouldBe([soloNode.Id]);
+        soloNode.Content.ShouldBe(node.Content, ignoreOrder: true);
+        ShouldSucceed(cluster, cluster.Put(soloNode, "mine", "1"));
+        var read = cluster.Get(soloNode, "a9");
+        ShouldSucceed(cluster, read);
         read.Value.ShouldBe("9");
     }
 
@@ -43,26 +43,26 @@ public sealed class SoloAndResetTests
             return payload;
         }));
         var leader = cluster.RunUntilLeader();
-        for (var i = 0; i < 5; i++) Acknowledged(cluster, cluster.Enqueue(leader, "note", $"a{i}"));
+        for (var i = 0; i < 5; i++) ShouldSucceed(cluster, cluster.Enqueue(leader, "note", $"a{i}"));
         cluster.RunUntilConverged();
         var node = cluster.Nodes.First(candidate => candidate != leader);
         var content = new Dictionary<string, string>(node.Content);
         cluster.Crash(node);
-        var alone = cluster.MakeSolo(node);
-        cluster.Restart(alone);
-        RunUntilAlone(cluster, alone);
+        var soloNode = cluster.MakeSolo(node);
+        cluster.Restart(soloNode);
+        RunUntilSoloLeader(cluster, soloNode);
 
-        alone.Content.ShouldBe(content, ignoreOrder: true);
-        alone.Content.Count.ShouldBe(5);
-        Acknowledged(cluster, cluster.Enqueue(alone, "note", "mine"));
-        alone.Content.Count.ShouldBe(6);
+        soloNode.Content.ShouldBe(content, ignoreOrder: true);
+        soloNode.Content.Count.ShouldBe(5);
+        ShouldSucceed(cluster, cluster.Enqueue(soloNode, "note", "mine"));
+        soloNode.Content.Count.ShouldBe(6);
     }
 
     /// <summary>The log of the node has an entry that its old cluster never committed. The new cluster commits it.</summary>
     [Fact]
     public void A_solo_node_commits_its_uncommitted_entries()
     {
-        var (cluster, node) = StoppedOne(seed: 10, snapshots: true);
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 10, snapshots: true);
         cluster.Restart(node.Node);
         cluster.RunUntilConverged();
         var leader = cluster.RunUntilLeader();
@@ -71,12 +71,12 @@ public sealed class SoloAndResetTests
         cluster.RunUntil(() => leader.Core.Log.DurableIndex > leader.CommitIndex, "only the old leader has the entry");
         cluster.Crash(leader);
         cluster.Heal();
-        var alone = cluster.MakeSolo(leader);
-        cluster.Restart(alone);
-        RunUntilAlone(cluster, alone);
-        Acknowledged(cluster, cluster.Put(cluster.RunUntilLeader(), "others'", "1"));
+        var soloNode = cluster.MakeSolo(leader);
+        cluster.Restart(soloNode);
+        RunUntilSoloLeader(cluster, soloNode);
+        ShouldSucceed(cluster, cluster.Put(cluster.RunUntilLeader(), "others'", "1"));
 
-        alone.Content.Keys.ShouldBe([.. node.Content.Keys, "nobody else's"], ignoreOrder: true);
+        soloNode.Content.Keys.ShouldBe([.. node.Content.Keys, "nobody else's"], ignoreOrder: true);
         cluster.Leader!.Content.Keys.ShouldBe([.. node.Content.Keys, "others'"], ignoreOrder: true);
     }
 
@@ -86,49 +86,49 @@ public sealed class SoloAndResetTests
     [InlineData(3)]
     public void A_solo_node_and_its_old_cluster_ignore_each_other(ulong seed)
     {
-        var (cluster, node) = StoppedOne(seed, snapshots: false);
-        var words = 0;
+        var (cluster, node) = CreateClusterWithStoppedNode(seed, snapshots: false);
+        var messageCount = 0;
         cluster.Drop(message =>
         {
-            if (message.From == node.Node.Name || message.To == node.Node.Name) words++;
+            if (message.From == node.Node.Name || message.To == node.Node.Name) messageCount++;
             return false;
         });
-        var alone = cluster.MakeSolo(node.Node);
-        cluster.Restart(alone);
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
         cluster.RunFor(TimeSpan.FromSeconds(2));
 
         // Without a leader, nodes send messages to all known members.
-        cluster.Crash(alone);
-        cluster.Restart(alone);
+        cluster.Crash(soloNode);
+        cluster.Restart(soloNode);
         var leader = cluster.Leader!;
         cluster.Crash(leader);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         cluster.Restart(leader);
         cluster.RunFor(TimeSpan.FromSeconds(3));
 
-        words.ShouldBe(0);
-        alone.Role.ShouldBe(Role.Leader);
-        alone.Content.ShouldBe(node.Content, ignoreOrder: true);
+        messageCount.ShouldBe(0);
+        soloNode.Role.ShouldBe(Role.Leader);
+        soloNode.Content.ShouldBe(node.Content, ignoreOrder: true);
     }
 
     [Fact]
     public void The_old_cluster_continues_with_all_acknowledged_writes()
     {
-        var (cluster, node) = StoppedOne(seed: 4, snapshots: true);
-        var alone = cluster.MakeSolo(node.Node);
-        cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
-        Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 4, snapshots: true);
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
+        cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
+        ShouldSucceed(cluster, cluster.Put(soloNode, "mine", "1"));
         var leader = cluster.RunUntilLeader();
-        for (var i = 0; i < 20; i++) Acknowledged(cluster, cluster.Put(leader, $"b{i}", $"{i}"));
+        for (var i = 0; i < 20; i++) ShouldSucceed(cluster, cluster.Put(leader, $"b{i}", $"{i}"));
         cluster.Crash(leader);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         cluster.Restart(leader);
         cluster.RunUntilLeader();
         cluster.RunUntilConverged();
 
-        string[] kept = [.. node.Content.Keys, .. Enumerable.Range(0, 20).Select(i => $"b{i}")];
-        foreach (var member in cluster.Members) member.Content.Keys.ShouldBe(kept, ignoreOrder: true);
+        string[] expectedKeys = [.. node.Content.Keys, .. Enumerable.Range(0, 20).Select(i => $"b{i}")];
+        foreach (var member in cluster.Members) member.Content.Keys.ShouldBe(expectedKeys, ignoreOrder: true);
         cluster.Members.Count.ShouldBe(2);
     }
 
@@ -137,54 +137,54 @@ public sealed class SoloAndResetTests
     [InlineData(6, true)]
     public void A_reset_node_neither_votes_nor_counts_until_the_cluster_has_accepted_it(ulong seed, bool snapshots)
     {
-        var (cluster, node) = StoppedOne(seed, snapshots);
+        var (cluster, node) = CreateClusterWithStoppedNode(seed, snapshots);
         var before = node.Node.Incarnation;
-        var back = cluster.Reset(node.Node);
-        back.ShouldBeSameAs(node.Node);
+        var resetNode = cluster.Reset(node.Node);
+        resetNode.ShouldBeSameAs(node.Node);
         var other = cluster.Nodes.First(candidate => candidate.IsRunning && candidate != cluster.Leader);
         cluster.Crash(other);
         cluster.Crash(cluster.Leader!);
-        cluster.Restart(back);
+        cluster.Restart(resetNode);
         cluster.Restart(other);
-        back.Incarnation.ShouldNotBe(before);
+        resetNode.Incarnation.ShouldNotBe(before);
 
         // The reset member cannot vote, so the two running members are not a majority.
         cluster.RunFor(TimeSpan.FromSeconds(5));
         cluster.Leader.ShouldBeNull();
-        back.CanVote.ShouldBeFalse();
-        back.LogTerms.ShouldBeEmpty();
+        resetNode.CanVote.ShouldBeFalse();
+        resetNode.LogTerms.ShouldBeEmpty();
 
         cluster.Restart(cluster.Nodes.Single(candidate => !candidate.IsRunning));
-        cluster.RunUntil(() => back.IsRunning && back.CanVote, "the node can vote again");
+        cluster.RunUntil(() => resetNode.IsRunning && resetNode.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
-        back.Content.ShouldBe(node.Content, ignoreOrder: true);
+        resetNode.Content.ShouldBe(node.Content, ignoreOrder: true);
         cluster.Crash(other);
-        Acknowledged(cluster, cluster.Put(cluster.RunUntilLeader(), "then", "1"));
+        ShouldSucceed(cluster, cluster.Put(cluster.RunUntilLeader(), "then", "1"));
     }
 
     [Fact]
     public void A_solo_node_returns_after_a_reset_with_the_data_of_its_cluster()
     {
-        var (cluster, node) = StoppedOne(seed: 7, snapshots: true);
-        var alone = cluster.MakeSolo(node.Node);
-        cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
-        Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
-        cluster.Crash(alone);
-        var back = cluster.Reset(alone);
-        back.ShouldBeSameAs(node.Node);
-        cluster.Restart(back);
-        cluster.RunUntil(() => back.CanVote, "the node can vote again");
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 7, snapshots: true);
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
+        cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
+        ShouldSucceed(cluster, cluster.Put(soloNode, "mine", "1"));
+        cluster.Crash(soloNode);
+        var resetNode = cluster.Reset(soloNode);
+        resetNode.ShouldBeSameAs(node.Node);
+        cluster.Restart(resetNode);
+        cluster.RunUntil(() => resetNode.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
 
-        back.ClusterId.ShouldBe(cluster.Leader!.ClusterId);
-        back.Content.ShouldBe(node.Content, ignoreOrder: true);
+        resetNode.ClusterId.ShouldBe(cluster.Leader!.ClusterId);
+        resetNode.Content.ShouldBe(node.Content, ignoreOrder: true);
     }
 
     [Fact]
     public void A_solo_node_cannot_be_started_as_a_member_of_its_old_cluster()
     {
-        var (cluster, node) = StoppedOne(seed: 8, snapshots: false);
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 8, snapshots: false);
         cluster.MakeSolo(node.Node);
         Should.Throw<InvalidOperationException>(() => cluster.Restart(node.Node)).Message.ShouldContain("has left its cluster");
         Should.Throw<InvalidOperationException>(() => cluster.MakeSolo(cluster.Leader!)).Message.ShouldContain("stop or crash");
@@ -193,7 +193,7 @@ public sealed class SoloAndResetTests
     [Fact]
     public void A_reset_founder_does_not_form_a_new_cluster()
     {
-        var (cluster, newcomers) = Grown(seed: 10);
+        var (cluster, newcomers) = CreateExpandedCluster(seed: 10);
         var founder = cluster["n1"];
         cluster.Crash(founder);
         cluster.Reset(founder);
@@ -206,29 +206,29 @@ public sealed class SoloAndResetTests
     [Fact]
     public void A_node_that_joined_can_go_solo_and_return()
     {
-        var (cluster, newcomers) = Grown(seed: 11);
-        var joined = newcomers[0];
-        cluster.Crash(joined);
-        var alone = cluster.MakeSolo(joined);
-        cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
-        Acknowledged(cluster, cluster.Put(alone, "mine", "1"));
-        cluster.Crash(alone);
-        cluster.Restart(cluster.Reset(alone));
-        cluster.RunUntil(() => joined.CanVote, "the node can vote again");
+        var (cluster, newcomers) = CreateExpandedCluster(seed: 11);
+        var joinedNode = newcomers[0];
+        cluster.Crash(joinedNode);
+        var soloNode = cluster.MakeSolo(joinedNode);
+        cluster.Restart(soloNode);
+        cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
+        ShouldSucceed(cluster, cluster.Put(soloNode, "mine", "1"));
+        cluster.Crash(soloNode);
+        cluster.Restart(cluster.Reset(soloNode));
+        cluster.RunUntil(() => joinedNode.CanVote, "the node can vote again");
         cluster.RunUntilConverged();
-        joined.Content.ShouldBe(newcomers[1].Content, ignoreOrder: true);
-        joined.Content.Keys.ShouldNotContain("mine");
+        joinedNode.Content.ShouldBe(newcomers[1].Content, ignoreOrder: true);
+        joinedNode.Content.Keys.ShouldNotContain("mine");
     }
 
     [Fact]
     public void The_same_command_in_two_clusters_is_detected()
     {
-        var (cluster, node) = StoppedOne(seed: 9, snapshots: false);
-        var alone = cluster.MakeSolo(node.Node);
-        cluster.Restart(alone);
-        cluster.RunUntil(() => alone.Role == Role.Leader, "the solo node is the leader");
-        while (cluster.RunUntilLeader() is { } leader && leader.Term < alone.Term)
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 9, snapshots: false);
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
+        cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
+        while (cluster.RunUntilLeader() is { } leader && leader.Term < soloNode.Term)
         {
             var term = leader.Term;
             cluster.Crash(leader);
@@ -236,11 +236,11 @@ public sealed class SoloAndResetTests
             cluster.RunUntil(() => cluster.Leader is { } next && next.Term > term, "a later term");
         }
 
-        cluster.Leader!.Term.ShouldBe(alone.Term);
-        for (var i = 0; i < 10; i++) Acknowledged(cluster, cluster.Put(alone, "same", "1"));
+        cluster.Leader!.Term.ShouldBe(soloNode.Term);
+        for (var i = 0; i < 10; i++) ShouldSucceed(cluster, cluster.Put(soloNode, "same", "1"));
         Should.Throw<GuaranteeViolationException>(() =>
         {
-            for (var i = 0; i < 10; i++) Acknowledged(cluster, cluster.Put(cluster.Leader!, "same", "1"));
+            for (var i = 0; i < 10; i++) ShouldSucceed(cluster, cluster.Put(cluster.Leader!, "same", "1"));
         }).Guarantee.ShouldBe("ClustersStaySeparate");
     }
 
@@ -270,53 +270,53 @@ public sealed class SoloAndResetTests
     [Fact]
     public void Some_seeds_let_nodes_go_solo_and_return()
     {
-        var reached = new CoverageCounts();
+        var coverage = new CoverageCounts();
         for (ulong seed = 100; seed < 106; seed++)
-            reached.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [FaultKind.Solo, FaultKind.Reset], Snapshots = true })
-                .Execute().Reached);
-        reached.Solos.ShouldBeGreaterThan(3);
-        reached.Resets.ShouldBeGreaterThan(reached.Solos);
-        reached.AnsweredAlone.ShouldBeGreaterThan(100);
+            coverage.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [FaultKind.Solo, FaultKind.Reset], Snapshots = true })
+                .Execute().Coverage);
+        coverage.Solos.ShouldBeGreaterThan(3);
+        coverage.Resets.ShouldBeGreaterThan(coverage.Solos);
+        coverage.AnsweredAlone.ShouldBeGreaterThan(100);
     }
 
-    private static void RunUntilAlone(SimulatedCluster cluster, SimulatedNode alone) =>
+    private static void RunUntilSoloLeader(SimulatedCluster cluster, SimulatedNode soloNode) =>
         cluster.RunUntil(
-            () => alone.Role == Role.Leader && alone.AppliedIndex == alone.Core.Log.LastIndex,
+            () => soloNode.Role == Role.Leader && soloNode.AppliedIndex == soloNode.Core.Log.LastIndex,
             "the solo node is the leader, and has applied all entries");
 
-    private static (SimulatedCluster Cluster, Stopped Node) StoppedOne(ulong seed, bool snapshots)
+    private static (SimulatedCluster Cluster, StoppedNodeState Node) CreateClusterWithStoppedNode(ulong seed, bool snapshots)
     {
         var cluster = new SimulatedCluster(
             3, seed, options => snapshots ? options with { Snapshot = new() { Entries = 10, TrailingEntries = 2 } } : options);
         var leader = cluster.RunUntilLeader();
-        for (var i = 0; i < 30; i++) Acknowledged(cluster, cluster.Put(leader, $"a{i}", $"{i}"));
+        for (var i = 0; i < 30; i++) ShouldSucceed(cluster, cluster.Put(leader, $"a{i}", $"{i}"));
         cluster.RunUntilConverged();
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var node = cluster.Nodes.First(candidate => candidate != cluster.Leader);
-        var stopped = new Stopped(node, node.Term, new Dictionary<string, string>(node.Content));
+        var stopped = new StoppedNodeState(node, node.Term, new Dictionary<string, string>(node.Content));
         if (snapshots) node.LogBaseIndex.ShouldBeGreaterThan(0);
         cluster.Crash(node);
         return (cluster, stopped);
     }
 
-    private static (SimulatedCluster Cluster, SimulatedNode[] Newcomers) Grown(ulong seed)
+    private static (SimulatedCluster Cluster, SimulatedNode[] Newcomers) CreateExpandedCluster(ulong seed)
     {
         var cluster = new SimulatedCluster(1, seed);
         var leader = cluster.RunUntilLeader();
         SimulatedNode[] newcomers = [cluster.Add(), cluster.Add()];
-        Acknowledged(cluster, cluster.Attach(leader, newcomers));
+        ShouldSucceed(cluster, cluster.Attach(leader, newcomers));
         foreach (var newcomer in newcomers) cluster.Join(newcomer);
         cluster.RunUntilSettled();
-        for (var i = 0; i < 10; i++) Acknowledged(cluster, cluster.Put(leader, $"a{i}", $"{i}"));
+        for (var i = 0; i < 10; i++) ShouldSucceed(cluster, cluster.Put(leader, $"a{i}", $"{i}"));
         cluster.RunUntilConverged();
         return (cluster, newcomers);
     }
 
-    private static void Acknowledged(SimulatedCluster cluster, SimulatedRequest request)
+    private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
     {
         cluster.RunUntilEnded(request);
         request.Error.ShouldBeNull(request.Message);
     }
 
-    private sealed record Stopped(SimulatedNode Node, long Term, IReadOnlyDictionary<string, string> Content);
+    private sealed record StoppedNodeState(SimulatedNode Node, long Term, IReadOnlyDictionary<string, string> Content);
 }

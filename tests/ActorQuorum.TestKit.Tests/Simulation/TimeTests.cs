@@ -6,22 +6,22 @@ public sealed class TimeTests
     public void Endless_steps_without_time_advancing_are_a_violation()
     {
         var simulation = new TestKit.Processes.Simulation(seed: 1);
-        simulation.After(TimeSpan.FromSeconds(3), Again);
-        var broken = Should.Throw<GuaranteeViolationException>(() => simulation.RunFor(TimeSpan.FromSeconds(10)));
-        broken.Guarantee.ShouldBe("TimeMovesOn");
-        broken.Message.ShouldContain("at 3 s");
+        simulation.After(TimeSpan.FromSeconds(3), Reschedule);
+        var violation = Should.Throw<GuaranteeViolationException>(() => simulation.RunFor(TimeSpan.FromSeconds(10)));
+        violation.Guarantee.ShouldBe("TimeMovesOn");
+        violation.Message.ShouldContain("at 3 s");
 
-        void Again() => simulation.After(TimeSpan.Zero, Again);
+        void Reschedule() => simulation.After(TimeSpan.Zero, Reschedule);
     }
 
     [Fact]
     public void Any_number_of_steps_is_allowed_while_time_advances()
     {
         var simulation = new TestKit.Processes.Simulation(seed: 1);
-        simulation.After(TimeSpan.FromTicks(1), Again);
+        simulation.After(TimeSpan.FromTicks(1), Reschedule);
         simulation.RunFor(TimeSpan.FromTicks(1_500_000));
         simulation.Steps.ShouldBe(1_500_000);
 
-        void Again() => simulation.After(TimeSpan.FromTicks(1), Again);
+        void Reschedule() => simulation.After(TimeSpan.FromTicks(1), Reschedule);
     }
 }

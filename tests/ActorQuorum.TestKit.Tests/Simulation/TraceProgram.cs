@@ -5,10 +5,10 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 /// <summary>Prints the trace hash of a seed, for a test that compares two processes.</summary>
 internal static class TraceProgram
 {
-    public static void Main(string[] arguments) => Console.WriteLine(HashOf(ulong.Parse(arguments[0], CultureInfo.InvariantCulture)));
+    public static void Main(string[] arguments) => Console.WriteLine(ComputeTraceHash(ulong.Parse(arguments[0], CultureInfo.InvariantCulture)));
 
     /// <summary>Runs a seed with all faults and changes.</summary>
-    public static ulong HashOf(ulong seed) =>
+    public static ulong ComputeTraceHash(ulong seed) =>
         new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10), Compacts = true, Snapshots = true, Changes = true })
             .Execute().TraceHash;
 }

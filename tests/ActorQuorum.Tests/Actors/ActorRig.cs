@@ -22,8 +22,8 @@ internal sealed class ActorRig
             _process.System, _process.Clock, _process.Lifetime, name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
         Context = new(Environment, () => DiskSpace.Enough)
         {
-            Node = Record("node", Node), Election = Record("election", Election), Storage = Record("storage", Storage),
-            Snapshots = Record("snapshots", Snapshots), Clock = Record("clock", Clock),
+            Node = StartRecorder("node", Node), Election = StartRecorder("election", Election), Storage = StartRecorder("storage", Storage),
+            Snapshots = StartRecorder("snapshots", Snapshots), Clock = StartRecorder("clock", Clock),
         };
     }
 
@@ -46,16 +46,16 @@ internal sealed class ActorRig
     public void Tell(IActorRef actor, object message)
     {
         actor.Tell(message, ActorRefs.NoSender);
-        Pass(TimeSpan.Zero);
+        Advance(TimeSpan.Zero);
     }
 
-    public void Pass(TimeSpan time)
+    public void Advance(TimeSpan time)
     {
         _simulation.RunFor(time);
         if (_process.Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
     }
 
-    private IActorRef Record(string name, List<object> messages) => Environment.Start($"recorded-{name}", () => new Recorder(messages));
+    private IActorRef StartRecorder(string name, List<object> messages) => Environment.Start($"recorded-{name}", () => new Recorder(messages));
 
     private sealed class Recorder(List<object> messages) : UntypedActor
     {

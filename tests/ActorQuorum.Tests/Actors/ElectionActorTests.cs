@@ -61,7 +61,7 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
             return AutoPilot.KeepRunning;
         }));
 
-        Pass(2 * s_timeout);
+        Advance(2 * s_timeout);
         _node.FishForMessage(message => message is ElectionTurn { Status.Role: Role.Leader });
 
         _election.Tell(new Received(
@@ -96,16 +96,16 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void A_member_without_a_majority_never_becomes_leader()
     {
-        Pass(100 * s_timeout);
+        Advance(100 * s_timeout);
         _lifetime.Failure.ShouldBeNull();
         _others.HasMessages.ShouldBeTrue("the member requests votes");
         while (_node.HasMessages) _node.ExpectMsg<ElectionTurn>().Status.Role.ShouldNotBe(Role.Leader);
     }
 
     /// <summary>Advances the time in small steps, because an actor that misses many ticks assumes that its process was paused.</summary>
-    private void Pass(TimeSpan time)
+    private void Advance(TimeSpan time)
     {
-        for (var passed = TimeSpan.Zero; passed < time; passed += s_timeout / 10)
+        for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += s_timeout / 10)
         {
             _time.Advance(s_timeout / 10);
             _election.Tell(Tick.Instance);

@@ -31,7 +31,7 @@ public sealed class LeaderlessLogTests
     [Trait("Issue", "16.8")]
     public void The_removal_of_this_node_is_logged_once()
     {
-        _view.Follow(new(Membership.Unbound([new(2), new(3)]), IsCommitted: true, Departing: []));
+        _view.ApplyConfiguration(new(Membership.Unbound([new(2), new(3)]), IsCommitted: true, Departing: []));
         for (var second = 0; second < 66; second++) _log.Check(TimeSpan.FromSeconds(second));
         _logger.Warnings.ShouldHaveSingleItem().ShouldContain("n1 was removed from the cluster.");
     }

@@ -19,11 +19,11 @@ public sealed class NodeActorTests
     public void A_request_waits_for_a_leader_and_is_proposed_once()
     {
         var (request, reply) = _node.Ask();
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
         _node.Turn(NodeRig.Self);
-        _node.TakeProposed().ShouldBe([request.Id]);
-        _node.Pass(Tick);
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBe([request.Id]);
+        _node.Advance(Tick);
+        _node.TakeProposalIds().ShouldBeEmpty();
         reply.Answers.ShouldBeEmpty();
     }
 
@@ -32,13 +32,13 @@ public sealed class NodeActorTests
     {
         for (var i = 0; i < 100; i++) _node.Tell(new RequestCancelled(_node.Ask().Request));
         var (_, overdue) = _node.Ask(Tick);
-        _node.Pass(Tick);
+        _node.Advance(Tick);
         overdue.Answers.ShouldBe([nameof(QuorumError.NoLeader)]);
         _node.Pending.Count.ShouldBe(0);
         _node.Pending.WaitingCount.ShouldBe(0);
         _node.Pending.IsFull.ShouldBeFalse();
         _node.Turn(NodeRig.Self);
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
     }
 
     [Theory]
@@ -83,7 +83,7 @@ public sealed class NodeActorTests
         _node.TakeChanges().ShouldBe([request.Id]);
         _node.RefuseChange(new(request.Id, MembershipRefusal.NotReady, "the leader was just elected"));
         _node.TakeChanges().ShouldBeEmpty();
-        _node.Pass(Tick);
+        _node.Advance(Tick);
         _node.TakeChanges().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
@@ -93,11 +93,11 @@ public sealed class NodeActorTests
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
-        _node.TakeProposed().ShouldBe([request.Id]);
+        _node.TakeProposalIds().ShouldBe([request.Id]);
         _node.Turn(NodeRig.Self, refused: [new(request.Id)]);
-        _node.TakeProposed().ShouldBeEmpty();
-        _node.Pass(Tick);
-        _node.TakeProposed().ShouldBe([request.Id]);
+        _node.TakeProposalIds().ShouldBeEmpty();
+        _node.Advance(Tick);
+        _node.TakeProposalIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
 
@@ -160,7 +160,7 @@ public sealed class NodeActorTests
     {
         _node.Turn(NodeRig.Self);
         _node.Tell(new FromPeer(NodeRig.Other, new Forward(3, RequestKind.Query, default, TimeSpan.FromSeconds(7))));
-        var id = _node.TakeAsked().ShouldHaveSingleItem();
+        var id = _node.TakeReadIds().ShouldHaveSingleItem();
         _node.Turn(NodeRig.Self, reads: [new(9, [id])]);
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBe(new ForwardReply(3, null, null, null, ReadIndex: 9));
         _node.Storage.OfType<ViewRequest>().ShouldBeEmpty();
@@ -175,7 +175,7 @@ public sealed class NodeActorTests
         _node.Tell(new PeerLost(NodeRig.Other));
         _node.Tell(new PeerLost(NodeRig.Other));
         _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
-        _node.Pass(TimeSpan.FromSeconds(8));
+        _node.Advance(TimeSpan.FromSeconds(8));
         _node.Tell(new RequestCancelled(request));
         reply.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
     }
@@ -237,9 +237,9 @@ public sealed class NodeActorTests
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
         _node.Turn(NodeRig.Self, accepted: [new(request.Id, 5, 1)]);
-        _node.TakeProposed();
+        _node.TakeProposalIds();
         _node.Tell(new CommandsApplied([new(5, 2, byCommand ? new(0, null, 1, default) : null)]));
-        _node.TakeProposed().ShouldBe([request.Id]);
+        _node.TakeProposalIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
 
@@ -272,20 +272,20 @@ public sealed class NodeActorTests
     [InlineData("stop", QuorumError.Stopped)]
     [InlineData("solo", QuorumError.NoLeader)]
     [InlineData("reset", QuorumError.NoLeader)]
-    public void A_stopping_node_reports_which_requests_had_no_effect(string why, QuorumError error)
+    public void A_stopping_node_reports_which_requests_had_no_effect(string reasonName, QuorumError error)
     {
         var (_, waiting) = _node.Ask();
         _node.Turn(NodeRig.Other);
-        var (_, handedOn) = _node.Ask();
+        var (_, forwarded) = _node.Ask();
         _node.Peers.IsUp = false;
         _node.Turn(default);
         var (_, leaderless) = _node.Ask();
         var isStopped = false;
-        var reason = why switch { "stop" => ShutdownReason.Stop, "solo" => ShutdownReason.Solo, _ => ShutdownReason.Reset };
+        var reason = reasonName switch { "stop" => ShutdownReason.Stop, "solo" => ShutdownReason.Solo, _ => ShutdownReason.Reset };
         _node.Tell(new StopNode(() => isStopped = true, reason));
         isStopped.ShouldBeTrue();
         waiting.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
-        handedOn.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
+        forwarded.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
         leaderless.Answers.ShouldBe([error.ToString()]);
         _node.Ask().Reply.Answers.ShouldBe([error.ToString()]);
     }

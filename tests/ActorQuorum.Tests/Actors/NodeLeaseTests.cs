@@ -15,9 +15,9 @@ public sealed class NodeLeaseTests
     [Fact]
     public void A_keep_alive_is_answered_when_the_leadership_is_confirmed_and_the_state_is_applied()
     {
-        Lead();
+        BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
-        _node.TakeAsked().ShouldBe([request.Id]);
+        _node.TakeReadIds().ShouldBe([request.Id]);
         _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
         _node.Storage.OfType<ViewRequest>().ShouldHaveSingleItem().Index.ShouldBe(9);
         reply.Answers.ShouldBeEmpty();
@@ -29,7 +29,7 @@ public sealed class NodeLeaseTests
     [Fact]
     public void A_keep_alive_fails_if_a_former_leader_has_revoked_the_lease()
     {
-        Lead();
+        BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
         _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Removed, Lease, 5)])));
@@ -40,27 +40,27 @@ public sealed class NodeLeaseTests
     [Fact]
     public void A_keep_alive_for_an_expired_lease_waits_until_the_lease_is_revoked()
     {
-        Lead();
-        _node.Pass(TimeSpan.FromSeconds(5.1));
+        BecomeLeaderWithLease();
+        _node.Advance(TimeSpan.FromSeconds(5.1));
         var expiry = _node.TakeProposals().ShouldHaveSingleItem();
         expiry.OnlyInTerm.ShouldBe(1);
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
-        _node.TakeAsked().ShouldBeEmpty();
+        _node.TakeReadIds().ShouldBeEmpty();
 
         _node.Turn(NodeRig.Self, refused: [new(expiry.RequestId, IsOverloaded: true)]);
-        _node.Pass(TimeSpan.FromMilliseconds(1));
+        _node.Advance(TimeSpan.FromMilliseconds(1));
         _node.TakeProposals().Length.ShouldBe(1, "the lease expires again");
         _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Removed, Lease, 5)])));
-        _node.TakeAsked().ShouldBe([request.Id]);
+        _node.TakeReadIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
 
     [Fact]
     public void A_follower_expires_no_leases_and_forwards_keep_alives()
     {
-        Lead();
+        BecomeLeaderWithLease();
         _node.Turn(NodeRig.Other);
-        _node.Pass(TimeSpan.FromSeconds(10));
+        _node.Advance(TimeSpan.FromSeconds(10));
         _node.TakeProposals().ShouldBeEmpty();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
@@ -73,18 +73,18 @@ public sealed class NodeLeaseTests
     [Fact]
     public void A_reelected_leader_restarts_all_lease_timers()
     {
-        Lead();
-        _node.Pass(TimeSpan.FromSeconds(4));
+        BecomeLeaderWithLease();
+        _node.Advance(TimeSpan.FromSeconds(4));
         _node.Turn(NodeRig.Other);
-        _node.Pass(TimeSpan.FromSeconds(4));
+        _node.Advance(TimeSpan.FromSeconds(4));
         _node.Turn(NodeRig.Self);
-        _node.Pass(TimeSpan.FromSeconds(4.9));
+        _node.Advance(TimeSpan.FromSeconds(4.9));
         _node.TakeProposals().ShouldBeEmpty();
-        _node.Pass(TimeSpan.FromSeconds(0.2));
+        _node.Advance(TimeSpan.FromSeconds(0.2));
         _node.TakeProposals().Length.ShouldBe(1);
     }
 
-    private void Lead()
+    private void BecomeLeaderWithLease()
     {
         _node.Turn(NodeRig.Self);
         _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Granted, Lease, 5)])));

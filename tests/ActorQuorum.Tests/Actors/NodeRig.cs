@@ -33,13 +33,13 @@ internal sealed class NodeRig
             Leaderless = new(NullLogger.Instance, view, Peers),
             Validate = machine.Validate,
             Availability = new(
-                machine.Processors, Silence, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0,
+                machine.Processors, SilenceTimeout, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0,
                 new(NullLogger.Instance, "n1", view.NameOf)),
         });
     }
 
     /// <summary>The time after which a silent member counts as unreachable.</summary>
-    public static TimeSpan Silence { get; } = TimeSpan.FromMilliseconds(300);
+    public static TimeSpan SilenceTimeout { get; } = TimeSpan.FromMilliseconds(300);
 
     public static MemberId Self { get; } = new(1);
 
@@ -54,10 +54,10 @@ internal sealed class NodeRig
     public IReadOnlyList<object> Storage => _rig.Storage;
 
     /// <summary>Returns the ids of the commands that were proposed to the core since the last call.</summary>
-    public long[] TakeProposed() => [.. TakeInputs<Propose>().Select(propose => propose.RequestId)];
+    public long[] TakeProposalIds() => [.. TakeInputs<Propose>().Select(propose => propose.RequestId)];
 
     /// <summary>Returns the ids of the reads that were sent to the core since the last call.</summary>
-    public long[] TakeAsked() => [.. TakeInputs<Read>().Select(read => read.RequestId)];
+    public long[] TakeReadIds() => [.. TakeInputs<Read>().Select(read => read.RequestId)];
 
     public void Tell(object message) => _rig.Tell(_actor, message);
 
@@ -83,9 +83,9 @@ internal sealed class NodeRig
     public long[] TakeChanges() => [.. TakeInputs<ChangeMembers>().Select(change => change.RequestId)];
 
     /// <summary>Advances the time and sends a tick.</summary>
-    public void Pass(TimeSpan time)
+    public void Advance(TimeSpan time)
     {
-        _rig.Pass(time);
+        _rig.Advance(time);
         Tell(NodeTick.Instance);
     }
 
@@ -94,13 +94,13 @@ internal sealed class NodeRig
     public (Request Request, RecordedReply Reply) Ask(RequestKind kind, TimeSpan? timeout = null) => Ask(kind, new byte[10], timeout);
 
     /// <summary>Sends the queries of two clients, and optionally another message, in one turn.</summary>
-    public (RecordedReply First, RecordedReply Second) AskTwoQueries(object? another = null)
+    public (RecordedReply First, RecordedReply Second) AskTwoQueries(object? extraMessage = null)
     {
         var (first, second) = (new RecordedReply(), new RecordedReply());
         foreach (var reply in new[] { first, second })
             _actor.Tell(new ClientRequest(new(RequestKind.Query, Consistency.Linearizable, default, TimeSpan.FromSeconds(7), reply)));
-        if (another is not null) _actor.Tell(another);
-        _rig.Pass(TimeSpan.Zero);
+        if (extraMessage is not null) _actor.Tell(extraMessage);
+        _rig.Advance(TimeSpan.Zero);
         return (first, second);
     }
 
@@ -145,7 +145,7 @@ internal sealed class RecordedReply : IReplyTo
         Answers.Add("answered");
     }
 
-    public void Show(IStateView view) => Answers.Add("shown");
+    public void AnswerFrom(IStateView view) => Answers.Add("shown");
 
     public void Fail(QuorumError error, string message)
     {

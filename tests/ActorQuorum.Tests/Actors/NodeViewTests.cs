@@ -13,8 +13,8 @@ public sealed class NodeViewTests
     {
         var self = new MemberInfo(new MemberId(1), "n1", "h:1", "h:2");
         var view = new NodeView(1, self, [self], new());
-        var heard = new List<Role>();
-        view.RoleChanged += change => heard.Add(change.To);
+        var reportedRoles = new List<Role>();
+        view.RoleChanged += change => reportedRoles.Add(change.To);
         RoleChange To(Role role) =>
             new(Role.Follower, role, 1, MemberId.None, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero, ImmutableArray<MemberId>.Empty);
 
@@ -22,7 +22,7 @@ public sealed class NodeViewTests
         view.Silence();
         view.Announce(To(Role.Leader));
 
-        heard.ShouldBe([Role.Candidate]);
+        reportedRoles.ShouldBe([Role.Candidate]);
     }
 
     [Fact]
@@ -31,11 +31,11 @@ public sealed class NodeViewTests
         var (first, joining) = (new MemberInfo(new MemberId(1), "n1", "h:1", "h:2"), new MemberInfo(new MemberId(2), "n2", "h:3", "h:4"));
         var view = new NodeView(1, joining, [first, joining], new());
 
-        view.Follow(Committed(first));
+        view.ApplyConfiguration(Committed(first));
         view.IsDetached.ShouldBeFalse();
-        view.Follow(Committed(first, joining));
+        view.ApplyConfiguration(Committed(first, joining));
         view.IsDetached.ShouldBeFalse();
-        view.Follow(Committed(first));
+        view.ApplyConfiguration(Committed(first));
         view.IsDetached.ShouldBeTrue();
 
         static ConfigurationInUse Committed(params IEnumerable<MemberInfo> members) =>

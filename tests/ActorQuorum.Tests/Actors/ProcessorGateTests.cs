@@ -16,9 +16,9 @@ public sealed class ProcessorGateTests
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Enqueue("known");
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
         Answer("known");
-        _node.TakeProposed().ShouldBe([request.Id]);
+        _node.TakeProposalIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
 
@@ -27,9 +27,9 @@ public sealed class ProcessorGateTests
     {
         var (_, reply) = _node.Enqueue("known");
         _node.Turn(NodeRig.Self);
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
         Answer("another");
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
         reply.Answers.ShouldBe([nameof(QuorumError.UnknownProcessor)]);
         reply.Message.ShouldBe("n2 runs a build without processor 'known': roll the build out there first");
     }
@@ -62,15 +62,15 @@ public sealed class ProcessorGateTests
         _node.Turn(NodeRig.Self);
         _node.Enqueue("known");
         var (put, _) = _node.Ask();
-        _node.TakeProposed().ShouldBe([put.Id]);
+        _node.TakeProposalIds().ShouldBe([put.Id]);
     }
 
     [Fact]
     public void A_command_that_timed_out_reports_the_members_it_waited_for()
     {
         _node.Turn(NodeRig.Self);
-        var (_, reply) = _node.Enqueue("known", NodeRig.Silence / 2);
-        _node.Pass(NodeRig.Silence / 2);
+        var (_, reply) = _node.Enqueue("known", NodeRig.SilenceTimeout / 2);
+        _node.Advance(NodeRig.SilenceTimeout / 2);
         reply.Answers.ShouldBe([nameof(QuorumError.UnknownProcessor)]);
         reply.Message!.ShouldStartWith("n2 did not report whether it has processor 'known'");
         _node.Pending.Count.ShouldBe(0);
@@ -81,8 +81,8 @@ public sealed class ProcessorGateTests
     {
         _node.Turn(NodeRig.Self);
         var (request, _) = _node.Enqueue("known");
-        _node.Pass(NodeRig.Silence);
-        _node.TakeProposed().ShouldBe([request.Id]);
+        _node.Advance(NodeRig.SilenceTimeout);
+        _node.TakeProposalIds().ShouldBe([request.Id]);
     }
 
     [Fact]
@@ -92,10 +92,10 @@ public sealed class ProcessorGateTests
         Answer("known");
         _node.Tell(new PeerLost(NodeRig.Other));
         _node.Enqueue("known");
-        _node.TakeProposed().ShouldBeEmpty();
+        _node.TakeProposalIds().ShouldBeEmpty();
 
-        _node.Pass(NodeRig.Silence);
-        _node.TakeProposed().ShouldHaveSingleItem();
+        _node.Advance(NodeRig.SilenceTimeout);
+        _node.TakeProposalIds().ShouldHaveSingleItem();
         _node.Peers.Take();
         _node.Tell(new MemberAnswered(NodeRig.Other));
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ProcessorsRequest>();
@@ -114,13 +114,13 @@ public sealed class ProcessorGateTests
     public void A_member_answers_with_its_processors()
     {
         _node.Tell(new FromPeer(NodeRig.Other, new ProcessorsRequest(9)));
-        var told = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ProcessorsReply>();
-        (told.Number, told.Names.ShouldHaveSingleItem()).ShouldBe((9, "known"));
+        var reply = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ProcessorsReply>();
+        (reply.Number, reply.Names.ShouldHaveSingleItem()).ShouldBe((9, "known"));
     }
 
     private void Answer(params string[] names)
     {
-        var question = _node.Peers.Sent.OfType<ProcessorsRequest>().Last();
-        _node.Tell(new FromPeer(NodeRig.Other, new ProcessorsReply(question.Number, [.. names])));
+        var request = _node.Peers.Sent.OfType<ProcessorsRequest>().Last();
+        _node.Tell(new FromPeer(NodeRig.Other, new ProcessorsReply(request.Number, [.. names])));
     }
 }

@@ -32,9 +32,9 @@ internal sealed class RecordedPeers : IPeers
 
     public bool Send(MemberId to, PeerMessage message)
     {
-        var isTaken = IsUp && !IsFull;
-        if (isTaken) _sent.Add((to, message));
-        return isTaken;
+        var isAccepted = IsUp && !IsFull;
+        if (isAccepted) _sent.Add((to, message));
+        return isAccepted;
     }
 
     public void Connect(MemberId member, PeerAddress address) => Known.Add(member);

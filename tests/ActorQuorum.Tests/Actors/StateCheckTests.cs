@@ -30,7 +30,7 @@ public sealed class StateCheckTests
     public void The_result_is_undecided_while_a_missing_answer_could_form_a_majority()
     {
         var verdict = Evaluate(7, 8, null);
-        verdict.IsOpen.ShouldBeTrue();
+        verdict.IsUndecided.ShouldBeTrue();
         verdict.IsDisputed.ShouldBeFalse();
     }
 
@@ -38,7 +38,7 @@ public sealed class StateCheckTests
     public void Learners_do_not_count()
     {
         var membership = s_voters.Select(member => member with { IsVoter = member.Id != new MemberId(3) });
-        var verdict = JudgeIn(membership, 7, 8, 7);
+        var verdict = EvaluateWith(membership, 7, 8, 7);
         verdict.Damaged.ShouldBeEmpty();
         verdict.IsDisputed.ShouldBeTrue();
     }
@@ -48,13 +48,13 @@ public sealed class StateCheckTests
     {
         Evaluate(7, 8, 7).IsComplete.ShouldBeTrue();
         Evaluate(7, 7, null).IsComplete.ShouldBeFalse();
-        JudgeIn(Membership.Unbound([.. s_members, new(4)]), 7, 7, 7).IsComplete.ShouldBeFalse();
+        EvaluateWith(Membership.Unbound([.. s_members, new(4)]), 7, 7, 7).IsComplete.ShouldBeFalse();
     }
 
     [Fact]
     public void Members_without_a_hash_prove_nothing()
     {
-        Evaluate(7, null, null).IsOpen.ShouldBeFalse();
+        Evaluate(7, null, null).IsUndecided.ShouldBeFalse();
         Evaluate(null, null, null).IsDisputed.ShouldBeFalse();
         Evaluate(7, 7, null).Damaged.ShouldBeEmpty();
     }
@@ -65,30 +65,30 @@ public sealed class StateCheckTests
         var check = Begin();
         foreach (var member in s_members)
         {
-            check.IsOver(default).ShouldBeFalse();
+            check.IsFinished(default).ShouldBeFalse();
             check.Add(member, 7, default);
         }
 
-        check.IsOver(default).ShouldBeTrue();
+        check.IsFinished(default).ShouldBeTrue();
     }
 
     [Theory]
     [InlineData(1, 6)]
     [InlineData(60, 120)]
-    public void Followers_get_extra_time_if_the_leader_was_slow(int leaderSeconds, int overSeconds)
+    public void Followers_get_extra_time_if_the_leader_was_slow(int leaderSeconds, int deadlineSeconds)
     {
         var check = Begin();
-        check.IsOver(TimeSpan.FromSeconds(leaderSeconds)).ShouldBeFalse();
+        check.IsFinished(TimeSpan.FromSeconds(leaderSeconds)).ShouldBeFalse();
         check.Add(s_members[0], 7, TimeSpan.FromSeconds(leaderSeconds));
-        check.IsOver(TimeSpan.FromSeconds(overSeconds - 1)).ShouldBeFalse();
-        check.IsOver(TimeSpan.FromSeconds(overSeconds)).ShouldBeTrue();
+        check.IsFinished(TimeSpan.FromSeconds(deadlineSeconds - 1)).ShouldBeFalse();
+        check.IsFinished(TimeSpan.FromSeconds(deadlineSeconds)).ShouldBeTrue();
     }
 
-    private static StateCheck Begin() => new(1, s_members[0], s_members, began: default, timeout: TimeSpan.FromSeconds(5));
+    private static StateCheck Begin() => new(1, s_members[0], s_members, startedAt: default, timeout: TimeSpan.FromSeconds(5));
 
-    private static StateVerdict Evaluate(params ulong?[] hashes) => JudgeIn(s_voters, hashes);
+    private static StateVerdict Evaluate(params ulong?[] hashes) => EvaluateWith(s_voters, hashes);
 
-    private static StateVerdict JudgeIn(Membership membership, params ulong?[] hashes)
+    private static StateVerdict EvaluateWith(Membership membership, params ulong?[] hashes)
     {
         var check = Begin();
         for (var i = 0; i < hashes.Length; i++) check.Add(s_members[i], hashes[i], default);

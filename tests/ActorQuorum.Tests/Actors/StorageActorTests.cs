@@ -21,7 +21,7 @@ public sealed class StorageActorTests
 
     public StorageActorTests() => _rig.Context.Storage = _rig.Environment.Start("storage", () => new StorageActor(
         new MemoryLog(), new KeyValueStore(), _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
-        new(new(), SnapshotMetadata.None, IsKept: false), turnLimit: 100));
+        new(new(), SnapshotMetadata.None, IsPersistent: false), turnLimit: 100));
 
     /// <summary>
     /// A new leader's first entry often replaces the last command of the former leader. The caller of that command needs an answer.
@@ -41,22 +41,22 @@ public sealed class StorageActorTests
     [Fact]
     public void The_next_answers_are_computed_after_the_previous_ones_were_sent()
     {
-        var held = new List<long>();
-        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, held));
+        var backlogs = new List<long>();
+        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs));
         var large = new Entry(1, 1, EntryKind.Command, SnapshotRig.Put("key", new string('v', 1 << 20)));
         ImmutableArray<Entry> entries = [large, .. Enumerable.Range(2, 99).Select(index => Get(index))];
         _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, entries.Select(entry => entry.Index).ToHashSet()));
         _tally.Applied.ShouldBe(100);
-        held.Sum().ShouldBe(100, "each answer is sent before the next part is applied");
-        held.Max().ShouldBeLessThanOrEqualTo(5, "4 MiB and one small entry");
+        backlogs.Sum().ShouldBe(100, "each answer is sent before the next part is applied");
+        backlogs.Max().ShouldBeLessThanOrEqualTo(5, "4 MiB and one small entry");
     }
 
     /// <summary>A lease can have hundreds of thousands of keys. The leader must send heartbeats while they are deleted.</summary>
     [Fact]
     public void Other_messages_are_processed_while_a_command_deletes_many_keys()
     {
-        var (pauses, held) = (new List<long>(), new List<long>());
-        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, held) { Pauses = pauses });
+        var (pauses, backlogs) = (new List<long>(), new List<long>());
+        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs) { Pauses = pauses });
         ImmutableArray<Entry> entries =
         [
             .. Enumerable.Range(0, 100).Select(i => new Entry(i + 1, 1, EntryKind.Command, Command.Encode(
@@ -67,7 +67,7 @@ public sealed class StorageActorTests
         ];
         _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, new HashSet<long> { 101 }));
         pauses.Count(applied => applied == 100).ShouldBe(9, "2,000 keys in each step, and then 2,000 versions");
-        (_tally.Applied, held.Count).ShouldBe((102, 1));
+        (_tally.Applied, backlogs.Count).ShouldBe((102, 1));
     }
 
     /// <summary>
@@ -77,11 +77,11 @@ public sealed class StorageActorTests
     [Fact]
     public void The_applied_index_is_known_before_a_read_that_waited_for_it_is_answered()
     {
-        var seen = new List<long>();
-        _rig.Context.Node = _rig.Environment.Start("node", () => new ReadingNode(_tally, seen));
+        var appliedIndexes = new List<long>();
+        _rig.Context.Node = _rig.Environment.Start("node", () => new ReadingNode(_tally, appliedIndexes));
         _rig.Tell(_rig.Context.Storage, new ViewRequest(2, [7]));
         _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), Put(2)], new HashSet<long>()));
-        seen.ShouldBe([2]);
+        appliedIndexes.ShouldBe([2]);
     }
 
     [Fact]
@@ -97,9 +97,9 @@ public sealed class StorageActorTests
     public void The_log_is_closed_after_an_empty_batch()
     {
         var isStopped = false;
-        _rig.Context.Storage.Tell(new PersistWork(new Persist(0, null, 0, [], 0, 0, 1, [])));
+        _rig.Context.Storage.Tell(new PersistWork(new PersistRequest(0, null, 0, [], 0, 0, 1, [])));
         _rig.Tell(_rig.Context.Storage, new StopStorage(() => isStopped = true));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         isStopped.ShouldBeTrue();
     }
 
@@ -109,16 +109,16 @@ public sealed class StorageActorTests
     private static Entry Put(long index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
 
     /// <summary>Records the applied index each time a read is answered.</summary>
-    private sealed class ReadingNode(NodeTally tally, List<long> seen) : UntypedActor
+    private sealed class ReadingNode(NodeTally tally, List<long> appliedIndexes) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
-            if (message is ViewReady) seen.Add(tally.AppliedIndex);
+            if (message is ViewReady) appliedIndexes.Add(tally.AppliedIndex);
         }
     }
 
     /// <summary>Records, for each batch of answers, how many applied entries were still unanswered.</summary>
-    private sealed class AnsweringNode(NodeContext context, NodeTally tally, List<long> held) : UntypedActor
+    private sealed class AnsweringNode(NodeContext context, NodeTally tally, List<long> backlogs) : UntypedActor
     {
         private long _sent;
 
@@ -134,7 +134,7 @@ public sealed class StorageActorTests
             }
 
             if (message is not CommandsApplied(var commands)) return;
-            held.Add(tally.Applied - _sent);
+            backlogs.Add(tally.Applied - _sent);
             _sent += commands.Length;
         }
     }

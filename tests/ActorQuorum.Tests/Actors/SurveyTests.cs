@@ -21,10 +21,10 @@ public sealed class SurveyTests
     public void A_survey_ends_when_all_members_have_answered()
     {
         _node.Tell(new SurveyMembers(_answers.Add));
-        var (to, question) = _node.Peers.Take().ShouldHaveSingleItem();
+        var (to, request) = _node.Peers.Take().ShouldHaveSingleItem();
         to.ShouldBe(NodeRig.Other);
         _answers.ShouldBeEmpty();
-        _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(((SummaryRequest)question).Number, Summary)));
+        _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(((SummaryRequest)request).Number, Summary)));
         _answers.ShouldHaveSingleItem().Members.Select(member => member.Summary?.Version).ShouldBe([ProductVersion.Text, "1.2.3"]);
     }
 
@@ -41,9 +41,9 @@ public sealed class SurveyTests
     public void A_survey_waits_only_briefly_for_an_unresponsive_member()
     {
         _node.Tell(new SurveyMembers(_answers.Add));
-        _node.Pass(TimeSpan.FromMilliseconds(100));
+        _node.Advance(TimeSpan.FromMilliseconds(100));
         _answers.ShouldBeEmpty();
-        _node.Pass(TimeSpan.FromMilliseconds(200));
+        _node.Advance(TimeSpan.FromMilliseconds(200));
         _answers.ShouldHaveSingleItem().Members[1].ShouldSatisfyAllConditions(
             other => other.IsConnected.ShouldBeTrue(), other => other.Summary.ShouldBeNull());
     }
@@ -52,8 +52,8 @@ public sealed class SurveyTests
     public void A_member_reports_its_status_without_a_leader()
     {
         _node.Tell(new FromPeer(NodeRig.Other, new SummaryRequest(7)));
-        var told = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<SummaryReply>();
-        (told.Number, told.Summary.Leader).ShouldBe((7, MemberId.None));
+        var reply = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<SummaryReply>();
+        (reply.Number, reply.Summary.Leader).ShouldBe((7, MemberId.None));
     }
 }
 

@@ -18,7 +18,7 @@ public sealed class TurnActorTests
     {
         var actor = Start("actor", _messages, _turns);
         for (var i = 0; i < 20; i++) actor.Tell(i);
-        _rig.Pass(TimeSpan.Zero);
+        _rig.Advance(TimeSpan.Zero);
         _messages.ShouldBe(Enumerable.Range(0, 20));
         _turns.ShouldBe([8, 8, 4]);
     }
@@ -38,7 +38,7 @@ public sealed class TurnActorTests
         Should.Throw<InvalidOperationException>(() => _rig.Tell(failing, "unknown")).Message.ShouldBe("TestActor cannot handle String");
         healthy.Tell(1);
         failing.Tell(1);
-        Should.Throw<InvalidOperationException>(() => _rig.Pass(TimeSpan.FromSeconds(1)));
+        Should.Throw<InvalidOperationException>(() => _rig.Advance(TimeSpan.FromSeconds(1)));
         _messages.ShouldBeEmpty();
     }
 
@@ -56,7 +56,7 @@ public sealed class TurnActorTests
     public void An_actor_that_cannot_be_created_stops_the_node()
     {
         _rig.Environment.Start("broken", () => throw new InvalidOperationException("no thread can be started"));
-        Should.Throw<InvalidOperationException>(() => _rig.Pass(TimeSpan.Zero)).Message.ShouldBe("no thread can be started");
+        Should.Throw<InvalidOperationException>(() => _rig.Advance(TimeSpan.Zero)).Message.ShouldBe("no thread can be started");
     }
 
     private IActorRef Start(string name, List<int> messages, List<int> turns) =>

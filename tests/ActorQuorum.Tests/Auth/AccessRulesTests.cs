@@ -43,7 +43,7 @@ public sealed class AccessRulesTests
         var txn = new TxnRequest { Success = { request } };
         Error(Send(request, caller)).ShouldBe(isPermitted ? "" : Denied);
         Error(_rig.Apply(CommandKind.Txn, txn, caller)).ShouldBe(isPermitted ? "" : Denied);
-        Error(Send(request, _rig.CallerOf("root"))).ShouldBe("");
+        Error(Send(request, _rig.GetCaller("root"))).ShouldBe("");
         Error(Send(request, Caller.Process)).ShouldBe("");
         Error(Send(request, default)).ShouldBe("3 etcdserver: user name is empty");
     }
@@ -55,7 +55,7 @@ public sealed class AccessRulesTests
         foreach (var kind in new[] { CommandKind.Compact, CommandKind.Process, CommandKind.Auth, (CommandKind)200 })
         {
             Error(_rig.Apply(kind, new CompactionRequest(), alice)).ShouldBe(Denied);
-            Error(_rig.Apply(kind, new CompactionRequest(), _rig.CallerOf("root"))).ShouldNotBe(Denied);
+            Error(_rig.Apply(kind, new CompactionRequest(), _rig.GetCaller("root"))).ShouldNotBe(Denied);
         }
     }
 
@@ -64,7 +64,7 @@ public sealed class AccessRulesTests
     {
         var alice = _rig.Add("alice", (KeyAccess.Write, "a", ""));
         _rig.Put("a", alice).IsSuccess.ShouldBeTrue();
-        _rig.Must("role revoke alice a");
+        _rig.MustApply("role revoke alice a");
         Error(_rig.Put("a", alice)).ShouldBe(Denied);
         _rig.Store.Revision.ShouldBe(2);
     }
@@ -75,17 +75,17 @@ public sealed class AccessRulesTests
     public void Commands_sent_with_old_credentials_are_refused(string changes)
     {
         var alice = _rig.Add("alice", (KeyAccess.Write, "a", ""));
-        _rig.Must(changes.Split("; "));
+        _rig.MustApply(changes.Split("; "));
         Error(_rig.Put("a", alice)).ShouldBe("3 etcdserver: revision of auth store is old");
-        Error(_rig.Put("a", _rig.CallerOf("alice"))).ShouldBe("");
+        Error(_rig.Put("a", _rig.GetCaller("alice"))).ShouldBe("");
     }
 
     [Fact]
     public void Writes_without_a_user_are_refused_once_authentication_is_enabled()
     {
-        _rig.Must("disable");
+        _rig.MustApply("disable");
         _rig.Put("a", default).IsSuccess.ShouldBeTrue();
-        _rig.Must("enable");
+        _rig.MustApply("enable");
         Error(_rig.Put("a", default)).ShouldBe("3 etcdserver: user name is empty");
     }
 
@@ -94,7 +94,7 @@ public sealed class AccessRulesTests
     {
         var alice = _rig.Add("alice", (KeyAccess.Read, "a", ""));
         var before = _rig.Store.View;
-        _rig.Must("role revoke alice a");
+        _rig.MustApply("role revoke alice a");
         var query = Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("a") }, alice);
         Error(before.Query(query)).ShouldBe("");
         Error(_rig.Store.View.Query(query)).ShouldBe(Denied);
@@ -109,7 +109,7 @@ public sealed class AccessRulesTests
         Error(Put("a", alice)).ShouldBe("");
         Error(Put("b", bob)).ShouldBe(Denied);
         Error(Lease(LeaseRequests.Revoke(7, bob))).ShouldBe(Denied);
-        var cases = new[] { (alice, ""), (bob, Denied), (_rig.CallerOf("root"), ""), (default, "3 etcdserver: user name is empty") };
+        var cases = new[] { (alice, ""), (bob, Denied), (_rig.GetCaller("root"), ""), (default, "3 etcdserver: user name is empty") };
         foreach (var (caller, error) in cases)
             foreach (var query in new[] { LeaseRequests.Keys(7, caller), LeaseRequests.All(caller), LeaseRequests.Access(7, caller) })
                 Error(_rig.Store.View.Query(query)).ShouldBe(error);
@@ -137,14 +137,14 @@ public sealed class AccessRulesTests
         Check().ShouldBeNull();
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(200_000);
 
-        _rig.Must("role revoke alice 199/ 1990");
+        _rig.MustApply("role revoke alice 199/ 1990");
         Error(_rig.Store.Apply(1, txn)).ShouldBe(Denied);
 
         static PutRequest Put(string key) => new() { Key = ByteString.CopyFromUtf8(key), Lease = 7 };
 
         Refusal? Check()
         {
-            Command.TryOpen(txn, out var kind, out var request, out var caller).ShouldBeTrue();
+            Command.TryDecode(txn, out var kind, out var request, out var caller).ShouldBeTrue();
             return AccessRules.Check(_rig.State, caller, kind, request, ((KeyValueView)_rig.Store.View).Index.Leases);
         }
     }
@@ -172,7 +172,7 @@ public sealed class AccessRulesTests
     [InlineData("0201010000000000000000000000")]
     [InlineData("0401")]
     public void A_damaged_prefix_is_an_unknown_command(string command) =>
-        Command.TryOpen(Convert.FromHexString(command), out _, out _, out _).ShouldBeFalse();
+        Command.TryDecode(Convert.FromHexString(command), out _, out _, out _).ShouldBeFalse();
 
     private static string Error(CommandResult result) => result.IsSuccess ? "" : $"{result.Code} {result.Error}";
 

@@ -20,8 +20,8 @@ internal sealed class AuthRig
     {
         var rig = new AuthRig();
         rig.Add("root", [1]);
-        rig.Must(new AuthChange { Kind = Kind.GrantRole, User = "root", Role = "root" });
-        rig.Must(new AuthChange { Kind = Kind.Enable, Secret = ByteString.CopyFrom(7, 7, 7) });
+        rig.MustApply(new AuthChange { Kind = Kind.GrantRole, User = "root", Role = "root" });
+        rig.MustApply(new AuthChange { Kind = Kind.Enable, Secret = ByteString.CopyFrom(7, 7, 7) });
         return rig;
     }
 
@@ -52,24 +52,24 @@ internal sealed class AuthRig
     public CommandResult Apply(CommandKind kind, IMessage request, Caller caller) =>
         Store.Apply(++_index, Command.Encode(kind, request, caller));
 
-    public void Must(AuthChange change) => Apply(change, Caller.Process).Error.ShouldBeNull();
+    public void MustApply(AuthChange change) => Apply(change, Caller.Process).Error.ShouldBeNull();
 
-    public void Must(params string[] lines) => Array.ForEach(lines, line => Must(Parse(line)));
+    public void MustApply(params string[] lines) => Array.ForEach(lines, line => MustApply(Parse(line)));
 
     public void Add(string user, byte[] hash) =>
-        Must(new AuthChange { Kind = Kind.AddUser, User = user, Secret = ByteString.CopyFrom(hash) });
+        MustApply(new AuthChange { Kind = Kind.AddUser, User = user, Secret = ByteString.CopyFrom(hash) });
 
     /// <summary>Adds a user with one role, which has the permissions given as <c>access key end</c>.</summary>
     public Caller Add(string user, params (KeyAccess Access, string Key, string End)[] permissions)
     {
         Add(user, [2]);
-        Must($"role add {user}", $"user grant {user} {user}");
+        MustApply($"role add {user}", $"user grant {user} {user}");
         foreach (var (access, key, end) in permissions)
-            Must(new AuthChange { Kind = Kind.GrantPermission, Role = user, Permission = Permission(key, end, $"{(int)access}") });
-        return CallerOf(user);
+            MustApply(new AuthChange { Kind = Kind.GrantPermission, Role = user, Permission = Permission(key, end, $"{(int)access}") });
+        return GetCaller(user);
     }
 
-    public Caller CallerOf(string user) => Caller.Of(State.Users[user]);
+    public Caller GetCaller(string user) => Caller.ForUser(State.Users[user]);
 
     public CommandResult Put(string key, Caller caller) =>
         Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key) }, caller);

@@ -38,7 +38,7 @@ public sealed class AuthStateTests
     [InlineData("user add root; user grant root root; role add root; enable; disable", "role delete root", "")]
     public void A_change_is_refused_as_in_etcd(string before, string change, string error)
     {
-        _rig.Must(before.Split("; ", StringSplitOptions.RemoveEmptyEntries));
+        _rig.MustApply(before.Split("; ", StringSplitOptions.RemoveEmptyEntries));
         var state = _rig.State;
 
         var result = _rig.Apply(AuthRig.Parse(change), Caller.Process);
@@ -51,32 +51,32 @@ public sealed class AuthStateTests
     public void Each_change_increments_the_auth_revision_but_not_the_store_revision()
     {
         _rig.State.Revision.ShouldBe(1);
-        _rig.Must("user add root", "user grant root root", "role add r", "role grant r a", "enable");
+        _rig.MustApply("user add root", "user grant root root", "role add r", "role grant r a", "enable");
         (_rig.State.Revision, _rig.Store.Revision).ShouldBe((5, 1));
-        _rig.Must("user grant root root", "enable");
+        _rig.MustApply("user grant root root", "enable");
         _rig.State.Revision.ShouldBe(5, "nothing changed");
-        _rig.Must("disable");
+        _rig.MustApply("disable");
         _rig.State.Revision.ShouldBe(6);
     }
 
     [Fact]
     public void A_deleted_role_is_revoked_from_all_users()
     {
-        _rig.Must("role add r", "role add s", "user add a", "user grant a s", "user grant a r");
+        _rig.MustApply("role add r", "role add s", "user add a", "user grant a s", "user grant a r");
         _rig.State.Users["a"].Roles.ShouldBe(["r", "s"]);
-        _rig.Must("role delete r");
+        _rig.MustApply("role delete r");
         _rig.State.Users["a"].Roles.ShouldBe(["s"]);
     }
 
     [Fact]
     public void A_permission_for_the_same_range_replaces_the_previous_one()
     {
-        _rig.Must("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
+        _rig.MustApply("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
         _rig.State.Roles["r"].Permissions
             .Select(permission => (
                 permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
             .ShouldBe([("ab", KeyAccess.Read), ("ac", KeyAccess.ReadWrite), ("b", KeyAccess.Read)]);
-        _rig.Must("role revoke r a c");
+        _rig.MustApply("role revoke r a c");
         _rig.State.Roles["r"].Permissions.Length.ShouldBe(2);
     }
 
@@ -85,7 +85,7 @@ public sealed class AuthStateTests
     {
         var rig = AuthRig.Enabled();
         rig.Add("alice", (KeyAccess.Write, "a", "b"), (KeyAccess.Read, "c", ""));
-        rig.Must("user password alice");
+        rig.MustApply("user password alice");
 
         var restored = new KeyValueStore();
         var restore = restored.BeginRestore();
@@ -95,9 +95,9 @@ public sealed class AuthStateTests
         restored.Auth.Encode().ShouldBe(rig.State.Encode());
         restored.Auth.IsEnabled.ShouldBeTrue();
         restored.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
-        ContentDigest.Of((KeyValueView)restored.View).ShouldBe(ContentDigest.Of((KeyValueView)rig.Store.View));
-        rig.Must("user add bob");
-        ContentDigest.Of((KeyValueView)restored.View).ShouldNotBe(ContentDigest.Of((KeyValueView)rig.Store.View));
+        ContentDigest.Compute((KeyValueView)restored.View).ShouldBe(ContentDigest.Compute((KeyValueView)rig.Store.View));
+        rig.MustApply("user add bob");
+        ContentDigest.Compute((KeyValueView)restored.View).ShouldNotBe(ContentDigest.Compute((KeyValueView)rig.Store.View));
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public sealed class AuthStateTests
             ["user add root", "user grant root root", "enable", "user add a", "disable", "enable", "disable", "user delete a"];
         foreach (var change in changes)
         {
-            _rig.Must(change);
+            _rig.MustApply(change);
             versions.Add(_rig.Store.AuthVersion);
         }
 
@@ -139,21 +139,21 @@ public sealed class AuthStateTests
     {
         var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("enable"), Caller.Process));
         var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
-        var started = new StartedAuth(_rig.Store, new(HardState.Initial, [enable, other]));
+        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [enable, other]));
 
-        AccessRules.CheckRoot(started.At(1), default).ShouldBe(AuthRefusal.NoUser);
-        started.At(2).ShouldBeSameAs(_rig.State);
+        AccessRules.CheckRoot(started.GetState(1), default).ShouldBe(AuthRefusal.NoUser);
+        started.GetState(2).ShouldBeSameAs(_rig.State);
 
         // The snapshot includes the command.
         started = new(_rig.Store, new(HardState.Initial, [enable, other]) { Snapshot = SnapshotMetadata.None with { Index = 2 } });
-        started.At(0).ShouldBeSameAs(_rig.State);
+        started.GetState(0).ShouldBeSameAs(_rig.State);
     }
 
     [Fact]
     public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
-        new StartedAuth(_rig.Store, new(HardState.Initial, [damaged])).At(1).ShouldBeSameAs(_rig.State);
+        new StartupAuthGuard(_rig.Store, new(HardState.Initial, [damaged])).GetState(1).ShouldBeSameAs(_rig.State);
         _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
     }
 }

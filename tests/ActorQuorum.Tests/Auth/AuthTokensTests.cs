@@ -4,7 +4,7 @@ namespace ActorQuorum.Tests.Auth;
 
 public sealed class AuthTokensTests
 {
-    private static readonly TimeSpan s_almost = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_almostLifetime = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
 
     private readonly AuthRig _rig = AuthRig.Enabled();
     private readonly ManualTime _time = new();
@@ -22,8 +22,8 @@ public sealed class AuthTokensTests
     public void A_token_works_on_every_member()
     {
         var token = Issue();
-        _issuer.Find(_rig.State, token).ShouldBe(_rig.CallerOf("alice"));
-        _other.Find(_rig.State, token).ShouldBe(_rig.CallerOf("alice"));
+        _issuer.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
+        _other.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
     }
 
     [Fact]
@@ -32,7 +32,7 @@ public sealed class AuthTokensTests
         var token = Issue();
         for (var i = 0; i < 3; i++)
         {
-            _time.Advance(s_almost);
+            _time.Advance(s_almostLifetime);
             _issuer.Find(_rig.State, token).ShouldNotBeNull();
         }
 
@@ -50,7 +50,7 @@ public sealed class AuthTokensTests
     {
         var token = Issue();
         _issuer.Find(_rig.State, token).ShouldNotBeNull();
-        _rig.Must(changes.Split("; "));
+        _rig.MustApply(changes.Split("; "));
         _issuer.Find(_rig.State, token).ShouldBeNull();
         _other.Find(_rig.State, token).ShouldBeNull();
     }
@@ -60,7 +60,7 @@ public sealed class AuthTokensTests
     {
         var token = Issue();
         _issuer.Find(_rig.State, token).ShouldNotBeNull();
-        _rig.Must("disable", "enable");
+        _rig.MustApply("disable", "enable");
         _issuer.Find(_rig.State, token).ShouldBeNull();
     }
 
@@ -68,7 +68,7 @@ public sealed class AuthTokensTests
     public void A_token_survives_role_changes()
     {
         var token = Issue();
-        _rig.Must("role add other", "user grant alice other", "user add bob");
+        _rig.MustApply("role add other", "user grant alice other", "user add bob");
         _other.Find(_rig.State, token).ShouldNotBeNull();
     }
 

@@ -25,22 +25,22 @@ public sealed class KeyRightsTests
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);
         var permissions = Gen.Choose(0, 6).SelectMany(count => Gen.ArrayOf(interval.Where(IsPermission), count));
         var keys = Gen.Choose(0, 4).SelectMany(count => Gen.ArrayOf(Keys.Few, count));
-        Prop.ForAll(permissions.ToArbitrary(), keys.ToArbitrary(), (granted, wanted) =>
+        Prop.ForAll(permissions.ToArbitrary(), keys.ToArbitrary(), (granted, requested) =>
         {
             var order = Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right));
-            new KeyRights(granted).Include(wanted.ToImmutableSortedSet(order))
-                .ShouldBe(wanted.All(key => granted.Any(one => Has(one, key))));
+            new KeyRights(granted).Include(requested.ToImmutableSortedSet(order))
+                .ShouldBe(requested.All(key => granted.Any(permission => Has(permission, key))));
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
     }
 
-    private static void Compare(KeyInterval[] granted, KeyInterval wanted)
+    private static void Compare(KeyInterval[] granted, KeyInterval requested)
     {
         // Permissions can only change at these keys.
-        var borders = granted
-            .SelectMany(one => new[] { one.Start.ToArray(), one.RangeEnd.ToArray(), [.. one.Start.Span, 0] })
+        var boundaries = granted
+            .SelectMany(permission => new[] { permission.Start.ToArray(), permission.RangeEnd.ToArray(), [.. permission.Start.Span, 0] })
             .Append(s_last);
-        var keys = borders.Where(key => Has(wanted, key)).Append(wanted.Start.ToArray());
-        new KeyRights(granted).Include(wanted).ShouldBe(keys.All(key => granted.Any(one => Has(one, key))));
+        var keys = boundaries.Where(key => Has(requested, key)).Append(requested.Start.ToArray());
+        new KeyRights(granted).Include(requested).ShouldBe(keys.All(key => granted.Any(permission => Has(permission, key))));
     }
 
     private static bool IsPermission(KeyInterval interval) =>

@@ -26,18 +26,18 @@ public sealed class CertificateFileTests : IDisposable
     [Fact]
     public void A_certificate_and_its_key_are_read_from_two_PEM_files()
     {
-        var own = CertificateFile.ReadOwn(Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", KeyPem()), password: null);
-        own.TargetCertificate.Thumbprint.ShouldBe(_certificate.Thumbprint);
-        own.TargetCertificate.HasPrivateKey.ShouldBeTrue();
+        var context = CertificateFile.ReadWithPrivateKey(Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", KeyPem()), password: null);
+        context.TargetCertificate.Thumbprint.ShouldBe(_certificate.Thumbprint);
+        context.TargetCertificate.HasPrivateKey.ShouldBeTrue();
     }
 
     [Fact]
     public void One_PEM_file_can_contain_the_certificate_its_key_and_its_chain()
     {
         var path = Write("a.pem", $"{_certificate.ExportCertificatePem()}\n{_authority.Certificate.ExportCertificatePem()}\n{KeyPem()}");
-        var own = CertificateFile.ReadOwn(path, keyPath: "", password: "");
-        own.TargetCertificate.Thumbprint.ShouldBe(_certificate.Thumbprint);
-        own.TargetCertificate.HasPrivateKey.ShouldBeTrue();
+        var context = CertificateFile.ReadWithPrivateKey(path, keyPath: "", password: "");
+        context.TargetCertificate.Thumbprint.ShouldBe(_certificate.Thumbprint);
+        context.TargetCertificate.HasPrivateKey.ShouldBeTrue();
     }
 
     [Fact]
@@ -46,9 +46,9 @@ public sealed class CertificateFileTests : IDisposable
         using var key = _certificate.GetECDsaPrivateKey()!;
         var certificate = Write("a.crt", _certificate.ExportCertificatePem());
         var keyFile = Write("a.key", key.ExportEncryptedPkcs8PrivateKeyPem("secret", s_encryption));
-        CertificateFile.ReadOwn(certificate, keyFile, "secret").TargetCertificate.HasPrivateKey.ShouldBeTrue();
-        Should.Throw<CryptographicException>(() => CertificateFile.ReadOwn(certificate, keyFile, "wrong"));
-        Should.Throw<CryptographicException>(() => CertificateFile.ReadOwn(certificate, keyFile, password: null));
+        CertificateFile.ReadWithPrivateKey(certificate, keyFile, "secret").TargetCertificate.HasPrivateKey.ShouldBeTrue();
+        Should.Throw<CryptographicException>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, "wrong"));
+        Should.Throw<CryptographicException>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null));
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class CertificateFileTests : IDisposable
         using var other = _authority.IssueForUser("alice", s_now.AddHours(-1), s_now.AddHours(1));
         using var key = other.GetECDsaPrivateKey()!;
         var (certificate, keyFile) = (Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", key.ExportPkcs8PrivateKeyPem()));
-        CertificateFile.IsUnreadable(Should.Throw<Exception>(() => CertificateFile.ReadOwn(certificate, keyFile, password: null)))
+        CertificateFile.IsUnreadable(Should.Throw<Exception>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null)))
             .ShouldBeTrue();
     }
 

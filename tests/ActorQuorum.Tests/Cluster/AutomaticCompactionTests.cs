@@ -39,7 +39,7 @@ public sealed class AutomaticCompactionTests
         }
 
         _cluster.RunUntilConverged();
-        var compacted = Compacted();
+        var compacted = GetCompactedRevisions();
         compacted.Length.ShouldBeInRange(5, 31, "each compaction covers at least a tenth of the maximum age");
         compacted.ShouldBeInOrder(SortDirection.Ascending);
         compacted.ShouldBeUnique();
@@ -56,10 +56,10 @@ public sealed class AutomaticCompactionTests
         }
     }
 
-    private long[] Compacted() =>
+    private long[] GetCompactedRevisions() =>
     [
         .. _cluster.Invariants.Committed.Entries.Select(committed => committed.Entry).Where(entry => entry.Kind == EntryKind.Command)
-            .Select(entry => Command.TryOpen(entry.Payload, out var kind, out var request) && kind == CommandKind.Compact
+            .Select(entry => Command.TryDecode(entry.Payload, out var kind, out var request) && kind == CommandKind.Compact
                 ? KeyValues.Etcd.CompactionRequest.Parser.ParseFrom(request.Span).Revision : 0)
             .Where(revision => revision > 0),
     ];

@@ -22,7 +22,7 @@ public sealed class DamagedStateTests
         _cluster.FlipBit(damaged, "k7");
         damaged.Content["k7"].ShouldNotBe("value");
 
-        _cluster.RunUntil(() => _cluster.Reached.Repairs == 1, "the damage is detected", 2 * s_interval.TotalSeconds);
+        _cluster.RunUntil(() => _cluster.Coverage.Repairs == 1, "the damage is detected", 2 * s_interval.TotalSeconds);
         _cluster.RunFor(s_interval);
         _cluster.RunUntilConverged();
         foreach (var node in _cluster.Nodes)
@@ -33,7 +33,7 @@ public sealed class DamagedStateTests
         }
 
         _cluster.RunFor(5 * s_interval);
-        _cluster.Reached.Repairs.ShouldBe(1);
+        _cluster.Coverage.Repairs.ShouldBe(1);
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class DamagedStateTests
         Fill();
         _cluster.FlipBit(_cluster.Leader!, "k7");
         _cluster.FlipBit(_cluster.Nodes.Where(node => node != _cluster.Leader).MinBy(node => node.Id)!, "k8");
-        _cluster.RunUntil(() => _cluster.Reached.Repairs == 2, "both are repaired", 3 * s_interval.TotalSeconds);
+        _cluster.RunUntil(() => _cluster.Coverage.Repairs == 2, "both are repaired", 3 * s_interval.TotalSeconds);
         _cluster.RunFor(s_interval);
         _cluster.RunUntilConverged();
         foreach (var node in _cluster.Nodes)
@@ -53,7 +53,7 @@ public sealed class DamagedStateTests
             node.Alarms.ShouldBeEmpty();
         }
 
-        _cluster.Reached.Repairs.ShouldBe(2);
+        _cluster.Coverage.Repairs.ShouldBe(2);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class DamagedStateTests
             _cluster.RunFor(TimeSpan.FromSeconds(1));
         }
 
-        _cluster.Reached.Repairs.ShouldBe(1);
+        _cluster.Coverage.Repairs.ShouldBe(1);
     }
 
     [Fact]
@@ -90,10 +90,10 @@ public sealed class DamagedStateTests
         _cluster.Crash(dead);
         _cluster.RunFor(2 * s_interval);
         _cluster.Leader!.Alarms.ShouldBe([new ActiveAlarm(AlarmType.Corrupt, damaged.Id.Value)]);
-        _cluster.Reached.Repairs.ShouldBe(0);
+        _cluster.Coverage.Repairs.ShouldBe(0);
 
         _cluster.Restart(dead);
-        _cluster.RunUntil(() => _cluster.Reached.Repairs == 1, "the damaged member is repaired", 2 * s_interval.TotalSeconds);
+        _cluster.RunUntil(() => _cluster.Coverage.Repairs == 1, "the damaged member is repaired", 2 * s_interval.TotalSeconds);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class DamagedStateTests
         _cluster.FlipBit(_cluster.Nodes[1], "k2");
         _cluster.RunFor(2 * s_interval);
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBe([new ActiveAlarm(AlarmType.Corrupt, 0)]);
-        _cluster.Reached.Repairs.ShouldBe(0);
+        _cluster.Coverage.Repairs.ShouldBe(0);
         var put = _cluster.Put(_cluster.Leader!, "k1", "value");
         Error(put).ShouldBeNull();
         put.Result!.Error.ShouldBe("etcdserver: corrupt cluster");
@@ -161,7 +161,7 @@ public sealed class DamagedStateTests
             _cluster.RunFor(TimeSpan.FromSeconds(0.2));
         }
 
-        _cluster.Reached.Repairs.ShouldBe(0);
+        _cluster.Coverage.Repairs.ShouldBe(0);
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBeEmpty();
     }
 

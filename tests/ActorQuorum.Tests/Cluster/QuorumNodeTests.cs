@@ -27,35 +27,35 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Fact]
     public async Task Three_nodes_elect_a_leader_and_each_accepts_writes_and_reads()
     {
-        var nodes = await StartCluster(3);
-        await Leader(nodes);
+        var nodes = await StartClusterAsync(3);
+        await WaitForLeaderAsync(nodes);
         foreach (var node in nodes) (await node.ProposeAsync(Put($"from-{node.Status.Self.Name}", "x"))).IsSuccess.ShouldBeTrue();
-        foreach (var node in nodes) (await Count(node, Consistency.Linearizable)).ShouldBe(3);
+        foreach (var node in nodes) (await CountKeysAsync(node, Consistency.Linearizable)).ShouldBe(3);
     }
 
     [Fact]
     public async Task A_restarted_cluster_keeps_its_data()
     {
         var members = Members(3);
-        var nodes = await StartCluster(members);
+        var nodes = await StartClusterAsync(members);
         await nodes[0].ProposeAsync(Put("a", "1"));
         foreach (var node in nodes) await node.StopAsync();
         _nodes.Clear();
-        nodes = await StartCluster(members);
-        (await Count(nodes[1], Consistency.Linearizable)).ShouldBe(1);
+        nodes = await StartClusterAsync(members);
+        (await CountKeysAsync(nodes[1], Consistency.Linearizable)).ShouldBe(1);
     }
 
     [Fact]
     public async Task A_leader_transfers_its_leadership_before_it_stops()
     {
-        var nodes = await StartCluster(3);
-        var leader = await Leader(nodes);
+        var nodes = await StartClusterAsync(3);
+        var leader = await WaitForLeaderAsync(nodes);
         await leader.ProposeAsync(Put("a", "1"));
         (await leader.HandOverAsync(Eventually.Deadline)).ShouldBeTrue();
         await leader.StopAsync();
         leader.Completion.Status.ShouldBe(TaskStatus.RanToCompletion);
         var others = nodes.Where(node => node != leader).ToArray();
-        (await Leader(others)).ShouldNotBe(leader);
+        (await WaitForLeaderAsync(others)).ShouldNotBe(leader);
         (await others[0].ProposeAsync(Put("b", "2"))).IsSuccess.ShouldBeTrue();
     }
 
@@ -63,24 +63,24 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Trait("Row", "RP-5")]
     public async Task A_node_can_be_inspected()
     {
-        var nodes = await StartCluster(3);
+        var nodes = await StartClusterAsync(3);
         await Leadership.CheckAsync(nodes, async leader =>
         {
             await leader.ProposeAsync(Put("a", "1"));
 
-            var seen = await InspectAsync(leader);
+            var inspection = await InspectAsync(leader);
 
-            seen.Status.Role.ShouldBe(Role.Leader);
-            seen.Vote.ShouldBe(leader.Status.Self.Id);
-            seen.FirstIndex.ShouldBe(1);
-            seen.LastTerm.ShouldBe(seen.Status.Term);
-            seen.Status.AppliedIndex.ShouldBeInRange(2, seen.Status.CommitIndex);
-            seen.DurableIndex.ShouldBeInRange(seen.Status.AppliedIndex, seen.Status.LastIndex);
-            seen.Followers.Select(follower => follower.Id).Order()
+            inspection.Status.Role.ShouldBe(Role.Leader);
+            inspection.Vote.ShouldBe(leader.Status.Self.Id);
+            inspection.FirstIndex.ShouldBe(1);
+            inspection.LastTerm.ShouldBe(inspection.Status.Term);
+            inspection.Status.AppliedIndex.ShouldBeInRange(2, inspection.Status.CommitIndex);
+            inspection.DurableIndex.ShouldBeInRange(inspection.Status.AppliedIndex, inspection.Status.LastIndex);
+            inspection.Followers.Select(follower => follower.Id).Order()
                 .ShouldBe(nodes.Where(node => node != leader).Select(node => node.Status.Self.Id).Order());
-            seen.Followers.Count(follower => follower.MatchIndex >= seen.Status.CommitIndex).ShouldBePositive();
-            seen.Peers.Count.ShouldBe(2);
-            seen.Queues.Select(queue => queue.Name).ShouldBe(
+            inspection.Followers.Count(follower => follower.MatchIndex >= inspection.Status.CommitIndex).ShouldBePositive();
+            inspection.Peers.Count.ShouldBe(2);
+            inspection.Queues.Select(queue => queue.Name).ShouldBe(
             [
                 "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots",
                 "requests pending", "requests leaderless",
@@ -96,7 +96,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Fact]
     public async Task A_stopped_node_cannot_be_inspected()
     {
-        var nodes = await StartCluster(1);
+        var nodes = await StartClusterAsync(1);
         await nodes[0].StopAsync();
         (await Should.ThrowAsync<QuorumException>(() => nodes[0].InspectAsync())).Error.ShouldBe(QuorumError.Stopped);
     }
@@ -104,8 +104,8 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Fact]
     public async Task A_stopped_node_refuses_requests()
     {
-        var nodes = await StartCluster(1);
-        await Leader(nodes);
+        var nodes = await StartClusterAsync(1);
+        await WaitForLeaderAsync(nodes);
         await nodes[0].StopAsync();
         (await Should.ThrowAsync<QuorumException>(() => nodes[0].ProposeAsync(Put("a", "1")))).Error.ShouldBe(QuorumError.Stopped);
     }
@@ -113,7 +113,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Fact]
     public async Task A_request_over_the_limit_is_refused_before_it_is_copied()
     {
-        var nodes = await StartCluster(1);
+        var nodes = await StartClusterAsync(1);
         var tooLarge = new byte[new LimitOptions().RequestSizeBytes + 1];
         (await Should.ThrowAsync<QuorumException>(() => nodes[0].ProposeAsync(tooLarge))).Error.ShouldBe(QuorumError.TooLarge);
     }
@@ -123,33 +123,33 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     {
         var members = Members(3);
         var limits = new LimitOptions { PendingRequests = 2, RequestTimeout = TimeSpan.FromMinutes(1) };
-        var alone = await Start(members[0], members, limits);
-        using var gone = new CancellationTokenSource();
-        var waiting = Enumerable.Range(0, 2).Select(i => alone.ProposeAsync(Put($"k{i}", "x"), gone.Token)).ToArray();
-        (await Should.ThrowAsync<QuorumException>(() => alone.ProposeAsync(Put("k", "x")))).Error.ShouldBe(QuorumError.Overloaded);
-        await gone.CancelAsync();
+        var loneNode = await StartAsync(members[0], members, limits);
+        using var cancellation = new CancellationTokenSource();
+        var waiting = Enumerable.Range(0, 2).Select(i => loneNode.ProposeAsync(Put($"k{i}", "x"), cancellation.Token)).ToArray();
+        (await Should.ThrowAsync<QuorumException>(() => loneNode.ProposeAsync(Put("k", "x")))).Error.ShouldBe(QuorumError.Overloaded);
+        await cancellation.CancelAsync();
         foreach (var task in waiting) await Should.ThrowAsync<OperationCanceledException>(() => task);
-        var place = alone.ProposeAsync(Put("k", "x"));
-        place.IsFaulted.ShouldBeFalse("cancelled requests no longer count");
-        await alone.StopAsync();
-        await Should.ThrowAsync<QuorumException>(() => place);
+        var nextRequest = loneNode.ProposeAsync(Put("k", "x"));
+        nextRequest.IsFaulted.ShouldBeFalse("cancelled requests no longer count");
+        await loneNode.StopAsync();
+        await Should.ThrowAsync<QuorumException>(() => nextRequest);
     }
 
     [Fact]
     public async Task Without_a_leader_a_request_fails_at_its_deadline()
     {
         var members = Members(3);
-        var alone = await Start(members[0], members, new() { RequestTimeout = TimeSpan.FromMilliseconds(200) });
-        (await Should.ThrowAsync<QuorumException>(() => alone.ProposeAsync(Put("a", "1")))).Error.ShouldBe(QuorumError.NoLeader);
+        var loneNode = await StartAsync(members[0], members, new() { RequestTimeout = TimeSpan.FromMilliseconds(200) });
+        (await Should.ThrowAsync<QuorumException>(() => loneNode.ProposeAsync(Put("a", "1")))).Error.ShouldBe(QuorumError.NoLeader);
     }
 
     [Fact]
     public async Task A_second_node_on_the_same_data_directory_is_refused()
     {
         var members = Members(1);
-        await Start(members[0], members, new());
-        var again = await Should.ThrowAsync<IOException>(() => Start(members[0], members, new()));
-        again.Message.ShouldContain("in use by another");
+        await StartAsync(members[0], members, new());
+        var error = await Should.ThrowAsync<IOException>(() => StartAsync(members[0], members, new()));
+        error.Message.ShouldContain("in use by another");
     }
 
     [Fact]
@@ -158,16 +158,16 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         var members = Members(1);
         using var other = new TcpListener(IPEndPoint.Parse(members[0].Peer));
         other.Start();
-        (await Should.ThrowAsync<IOException>(() => Start(members[0], members, new()))).Message.ShouldContain(members[0].Peer);
+        (await Should.ThrowAsync<IOException>(() => StartAsync(members[0], members, new()))).Message.ShouldContain(members[0].Peer);
         other.Stop();
-        await Start(members[0], members, new());
+        await StartAsync(members[0], members, new());
     }
 
     [Fact]
     public async Task A_node_whose_log_cannot_be_written_stops_with_an_error()
     {
         var members = Members(1);
-        var node = await Start(members[0], members, new(), new() { SegmentSizeBytes = 64 << 10 });
+        var node = await StartAsync(members[0], members, new(), new() { SegmentSizeBytes = 64 << 10 });
         await node.ProposeAsync(Put("a", "1"));
         var log = Path.Combine(_directory, "n1", "log");
         Directory.Move(log, log + "-aside");
@@ -184,13 +184,13 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         (await Should.ThrowAsync<QuorumException>(() => node.ProposeAsync(large))).Error.ShouldBe(QuorumError.Stopped);
         await node.StopAsync();
         Directory.Move(log + "-aside", log);
-        (await Count(await Start(members[0], members, new()), Consistency.Linearizable)).ShouldBeGreaterThan(0);
+        (await CountKeysAsync(await StartAsync(members[0], members, new()), Consistency.Linearizable)).ShouldBeGreaterThan(0);
     }
 
     private static ReadOnlyMemory<byte> Put(string key, string value) => Command.Encode(
         CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) });
 
-    private static async Task<long> Count(QuorumNode node, Consistency consistency)
+    private static async Task<long> CountKeysAsync(QuorumNode node, Consistency consistency)
     {
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         var result = await node.QueryAsync(Command.Encode(CommandKind.Range, all), consistency);
@@ -198,23 +198,23 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         return RangeResponse.Parser.ParseFrom(result.Payload.Span).Count;
     }
 
-    private static Task<QuorumNode> Leader(QuorumNode[] nodes) => Leadership.LeaderAsync(nodes);
+    private static Task<QuorumNode> WaitForLeaderAsync(QuorumNode[] nodes) => Leadership.LeaderAsync(nodes);
 
     private static Task<NodeInspection> InspectAsync(QuorumNode node) => Retry.WhileAsync(() => node.InspectAsync(), QuorumError.TimedOut);
 
     private static MemberOptions[] Members(int count) =>
         [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
 
-    private Task<QuorumNode[]> StartCluster(int count) => StartCluster(Members(count));
+    private Task<QuorumNode[]> StartClusterAsync(int count) => StartClusterAsync(Members(count));
 
-    private async Task<QuorumNode[]> StartCluster(MemberOptions[] members)
+    private async Task<QuorumNode[]> StartClusterAsync(MemberOptions[] members)
     {
         var nodes = new List<QuorumNode>();
-        foreach (var member in members) nodes.Add(await Start(member, members, new()));
+        foreach (var member in members) nodes.Add(await StartAsync(member, members, new()));
         return [.. nodes];
     }
 
-    private async Task<QuorumNode> Start(MemberOptions self, MemberOptions[] members, LimitOptions limits, StorageOptions? log = null)
+    private async Task<QuorumNode> StartAsync(MemberOptions self, MemberOptions[] members, LimitOptions limits, StorageOptions? log = null)
     {
         var node = await QuorumNode.StartAsync(
             new()

@@ -33,7 +33,7 @@ public sealed class QuotaTests
         for (var i = 0; i < 10; i++) Put("another").ShouldBe(QuorumError.NoSpace);
         _cluster.Committed.ShouldBe(entries);
 
-        for (var i = 0; i < keys / 2; i++) Ended(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
+        for (var i = 0; i < keys / 2; i++) RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
         _cluster.RunFor(TimeSpan.FromSeconds(10));
         for (var i = 0; i < keys / 4; i++) Put($"k{i}").ShouldBeNull();
     }
@@ -48,7 +48,7 @@ public sealed class QuotaTests
         foreach (var node in _cluster.Nodes) _cluster.Restart(node);
         _cluster.RunUntilLeader();
         Put("another").ShouldBe(QuorumError.NoSpace);
-        for (var i = 0; i < keys; i++) Ended(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
+        for (var i = 0; i < keys; i++) RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
         _cluster.RunFor(TimeSpan.FromSeconds(10));
         Put("another").ShouldBeNull();
     }
@@ -76,9 +76,9 @@ public sealed class QuotaTests
         (writes * s_value.Length).ShouldBeInRange(QuotaBytes / 2, 2 * QuotaBytes);
     }
 
-    private QuorumError? Put(string key) => Ended(_cluster.Put(_cluster.Leader!, key, s_value));
+    private QuorumError? Put(string key) => RunToCompletion(_cluster.Put(_cluster.Leader!, key, s_value));
 
-    private QuorumError? Ended(SimulatedRequest request)
+    private QuorumError? RunToCompletion(SimulatedRequest request)
     {
         _cluster.RunUntil(() => request.IsEnded, "the request completes");
         return request.Error;

@@ -50,14 +50,14 @@ public sealed class HoconIncludeTests : IDisposable
     [InlineData("required(\"no.conf\")")]
     [InlineData("required(file(\"no.conf\"))")]
     public void A_missing_required_include_is_an_error(string include) =>
-        FailsMain($"a = 1\ninclude {include}")
-            .Message.ShouldStartWith($"{_files.PathOf("main.conf")}:2: the required include 'no.conf' does not exist");
+        ReadMainError($"a = 1\ninclude {include}")
+            .Message.ShouldStartWith($"{_files.GetPath("main.conf")}:2: the required include 'no.conf' does not exist");
 
     [Fact]
     public void An_error_in_an_included_file_names_that_file()
     {
         var path = _files.Write("sub/x.conf", "a = 1\nb = ]");
-        FailsMain("include \"sub/x.conf\"").Message.ShouldStartWith($"{path}:2: ");
+        ReadMainError("include \"sub/x.conf\"").Message.ShouldStartWith($"{path}:2: ");
     }
 
     [Theory]
@@ -72,42 +72,42 @@ public sealed class HoconIncludeTests : IDisposable
     [InlineData("include \"x\" \"y\"", "unknown form of include")]
     [InlineData("a = [{ include \"x\" }]", "an include within an array is not supported")]
     public void A_malformed_include_is_an_error(string text, string problem) =>
-        FailsMain(text).Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: {problem}");
+        ReadMainError(text).Message.ShouldStartWith($"{_files.GetPath("main.conf")}:1: {problem}");
 
     [Fact]
     public void Files_that_include_each_other_are_an_error()
     {
         _files.Write("x.conf", "\ninclude \"main.conf\"");
-        FailsMain("include \"x.conf\"").Message.ShouldStartWith($"{_files.PathOf("x.conf")}:2: include cycle");
+        ReadMainError("include \"x.conf\"").Message.ShouldStartWith($"{_files.GetPath("x.conf")}:2: include cycle");
     }
 
     [Fact]
     public void The_depth_of_includes_is_limited()
     {
         for (var i = 0; i < 20; i++) _files.Write($"x{i}.conf", $"include \"x{i + 1}.conf\"");
-        FailsMain("include \"x0.conf\"").Message.ShouldContain("includes are nested more than 16 levels deep");
+        ReadMainError("include \"x0.conf\"").Message.ShouldContain("includes are nested more than 16 levels deep");
     }
 
     [Fact]
     public void The_number_of_includes_is_limited()
     {
         for (var i = 0; i < 10; i++) _files.Write($"x{i}.conf", string.Concat(Enumerable.Repeat($"include \"x{i + 1}.conf\"\n", 10)));
-        FailsMain("include \"x0.conf\"").Message.ShouldContain("more than 256 files are included in total");
+        ReadMainError("include \"x0.conf\"").Message.ShouldContain("more than 256 files are included in total");
     }
 
     [Fact]
     public void Nested_objects_are_counted_across_includes()
     {
         for (var i = 0; i < 15; i++) _files.Write($"x{i}.conf", $"a.a.a.a.a {{ include \"x{i + 1}.conf\" }}");
-        FailsMain("include \"x0.conf\"").Message.ShouldContain("nested more than 64 levels deep");
+        ReadMainError("include \"x0.conf\"").Message.ShouldContain("nested more than 64 levels deep");
     }
 
     [Fact]
     public void The_size_of_a_file_is_limited()
     {
         ShouldBe(ReadMain("a = 1" + new string(' ', (1 << 20) - 5)), """{"a":1}""");
-        FailsMain("a = 1" + new string(' ', 1 << 20))
-            .Message.ShouldStartWith($"{_files.PathOf("main.conf")}:1: the file is larger than 1048576 bytes");
+        ReadMainError("a = 1" + new string(' ', 1 << 20))
+            .Message.ShouldStartWith($"{_files.GetPath("main.conf")}:1: the file is larger than 1048576 bytes");
     }
 
     [Fact]
@@ -120,5 +120,5 @@ public sealed class HoconIncludeTests : IDisposable
 
     private JsonNode? ReadMain(string text) => ToJson(HoconReader.ReadFile(_files.Write("main.conf", text)));
 
-    private ConfigurationException FailsMain(string text) => Should.Throw<ConfigurationException>(() => ReadMain(text));
+    private ConfigurationException ReadMainError(string text) => Should.Throw<ConfigurationException>(() => ReadMain(text));
 }

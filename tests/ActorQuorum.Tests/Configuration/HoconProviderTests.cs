@@ -32,14 +32,14 @@ public sealed class HoconProviderTests : IDisposable
     public void Keys_that_differ_only_in_case_are_an_error()
     {
         var error = Should.Throw<ConfigurationException>(() => Build("a.b = 1\nA { B = 2 }"));
-        error.Message.ShouldStartWith($"{_files.PathOf("x.conf")}:2: the key 'A:B' is also at {_files.PathOf("x.conf")}:1");
+        error.Message.ShouldStartWith($"{_files.GetPath("x.conf")}:2: the key 'A:B' is also at {_files.GetPath("x.conf")}:1");
     }
 
     [Fact]
     public void A_missing_or_malformed_file_is_an_error()
     {
-        Should.Throw<ConfigurationException>(() => new ConfigurationBuilder().AddHoconFile(_files.PathOf("no.conf")).Build())
-            .Message.ShouldStartWith($"{_files.PathOf("no.conf")}:1: the file does not exist");
+        Should.Throw<ConfigurationException>(() => new ConfigurationBuilder().AddHoconFile(_files.GetPath("no.conf")).Build())
+            .Message.ShouldStartWith($"{_files.GetPath("no.conf")}:1: the file does not exist");
         Should.Throw<ConfigurationException>(() => Build("a = [")).Line.ShouldBe(1);
     }
 

@@ -28,14 +28,14 @@ public sealed class HoconSubstitutionTests
         try
         {
             using var files = new ConfigurationFiles();
-            ToJson(Reads(files.Write("x.conf", $"a = ${{{name}}}")))!["a"]!.GetValue<string>().ShouldBe(value);
+            ToJson(ReadFile(files.Write("x.conf", $"a = ${{{name}}}")))!["a"]!.GetValue<string>().ShouldBe(value);
         }
         finally
         {
             Environment.SetEnvironmentVariable(name, null);
         }
 
-        static ActorQuorum.Configuration.Hocon.HoconObject Reads(string path) => ActorQuorum.Configuration.Hocon.HoconReader.ReadFile(path);
+        static ActorQuorum.Configuration.Hocon.HoconObject ReadFile(string path) => ActorQuorum.Configuration.Hocon.HoconReader.ReadFile(path);
     }
 
     [Fact]

@@ -353,7 +353,7 @@ public sealed class NodeOptionsReaderTests : IDisposable
     [InlineData("", "node.name must be a non-empty string, but is \"\".")]
     public void An_invalid_name_on_the_command_line_is_an_error(string name, string problem) =>
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(Write(""), name))
-            .Message.ShouldBe($"{_files.PathOf("x.conf")}:1: {problem}");
+            .Message.ShouldBe($"{_files.GetPath("x.conf")}:1: {problem}");
 
     [Theory]
     [InlineData("actorqourum { node.name = n1 }", "unknown key 'actorqourum'; did you mean 'actorquorum'?")]
@@ -366,16 +366,16 @@ public sealed class NodeOptionsReaderTests : IDisposable
     [InlineData("actorquorum {", "the object that starts here is not closed: add '}'.")]
     public void A_file_without_the_settings_of_a_node_is_an_error(string text, string problem) =>
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.Write("x.conf", text)))
-            .Message.ShouldBe($"{_files.PathOf("x.conf")}:1: {problem}");
+            .Message.ShouldBe($"{_files.GetPath("x.conf")}:1: {problem}");
 
     [Fact]
     public void A_missing_file_is_an_error()
     {
-        var path = _files.PathOf("no.conf");
+        var path = _files.GetPath("no.conf");
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path)).Message.ShouldBe(
             $"{path}:1: the file does not exist (looked for '{path}'): check its name and the current directory.");
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load("")).Message.ShouldContain("expected a file name");
-        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.PathOf("."))).Message.ShouldContain("this is a directory");
+        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.GetPath("."))).Message.ShouldContain("this is a directory");
     }
 
     [Fact]
@@ -413,8 +413,8 @@ public sealed class NodeOptionsReaderTests : IDisposable
     {
         var path = Write(text.Contains("node.name", StringComparison.Ordinal) ? text : text + "\nnode.name = n1");
         var error = Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path));
-        var place = $"{path}:{error.Line}: ";
-        error.Message.ShouldStartWith(place);
-        return (error.Line, error.Message[place.Length..]);
+        var location = $"{path}:{error.Line}: ";
+        error.Message.ShouldStartWith(location);
+        return (error.Line, error.Message[location.Length..]);
     }
 }

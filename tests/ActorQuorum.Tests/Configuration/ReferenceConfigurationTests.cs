@@ -11,10 +11,10 @@ public sealed class ReferenceConfigurationTests
     public void The_options_have_the_defaults_of_reference_conf()
     {
         using var files = new ConfigurationFiles();
-        var read = NodeOptionsReader.Load(files.Write("x.conf", Minimal[0]));
-        var made = new NodeOptions { Name = "n1", DataDirectory = "data/n1", ClusterName = "c", Members = [new("n1", "h:1", "h:2")] };
-        (read with { Members = made.Members }).ShouldBe(made);
-        read.Members.ShouldBe(made.Members);
+        var loaded = NodeOptionsReader.Load(files.Write("x.conf", Minimal[0]));
+        var defaults = new NodeOptions { Name = "n1", DataDirectory = "data/n1", ClusterName = "c", Members = [new("n1", "h:1", "h:2")] };
+        (loaded with { Members = defaults.Members }).ShouldBe(defaults);
+        loaded.Members.ShouldBe(defaults.Members);
     }
 
     [Fact]

@@ -16,17 +16,17 @@ public sealed class ShippedFilesTests
     [InlineData("n1")]
     [InlineData("n2")]
     [InlineData("n3")]
-    public void Each_node_has_its_own_file(string name) => Check(NodeOptionsReader.Load(PathOf($"{name}.conf")), name);
+    public void Each_node_has_its_own_file(string name) => Check(NodeOptionsReader.Load(GetPath($"{name}.conf")), name);
 
     [Theory]
     [InlineData("n1")]
     [InlineData("n2")]
     [InlineData("n3")]
-    public void One_file_can_start_all_nodes(string name) => Check(NodeOptionsReader.Load(PathOf("cluster.conf"), name), name);
+    public void One_file_can_start_all_nodes(string name) => Check(NodeOptionsReader.Load(GetPath("cluster.conf"), name), name);
 
     [Fact]
     public void A_file_for_all_nodes_needs_a_name_on_the_command_line() =>
-        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(PathOf("cluster.conf")))
+        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(GetPath("cluster.conf")))
             .Message.ShouldContain("node.name is missing: set it, or start with -n NAME; the members are n1, n2, n3.");
 
     private static void Check(NodeOptions options, string name)
@@ -37,5 +37,5 @@ public sealed class ShippedFilesTests
         options.Election.ShouldBe(new ElectionOptions());
     }
 
-    private static string PathOf(string file) => Path.Combine(Repository.Root, "config", file);
+    private static string GetPath(string file) => Path.Combine(Repository.Root, "config", file);
 }

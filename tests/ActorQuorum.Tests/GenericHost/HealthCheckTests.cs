@@ -10,20 +10,20 @@ public sealed class HealthCheckTests
     [Fact]
     public async Task A_node_is_ready_while_it_reaches_a_leader_and_only_one_node_is_the_leader()
     {
-        await using var cluster = new OwnCluster(3);
-        ServiceProvider[] programs = [.. new[] { "n1", "n2", "n3" }.Select(name =>
+        await using var cluster = new InMemoryCluster(3);
+        ServiceProvider[] providers = [.. new[] { "n1", "n2", "n3" }.Select(name =>
         {
             var services = new ServiceCollection().AddLogging().AddActorQuorum(cluster.Options(name));
             services.AddHealthChecks().AddActorQuorum().AddActorQuorumLeader();
             return services.BuildServiceProvider();
         })];
-        QuorumNode[] nodes = [.. programs.Select(program => program.GetRequiredService<QuorumNode>())];
+        QuorumNode[] nodes = [.. providers.Select(provider => provider.GetRequiredService<QuorumNode>())];
         await Leadership.CheckAsync(nodes, async leader =>
         {
             // Retry, because a check times out after one second and a busy machine can take longer.
             HealthReport[] reports = [];
             await Eventually.ShouldBeAsync(
-                async () => (reports = await Task.WhenAll(programs.Select(CheckAsync)))
+                async () => (reports = await Task.WhenAll(providers.Select(CheckAsync)))
                     .All(report => report.Entries["actorquorum"].Status == HealthStatus.Healthy),
                 "all nodes are ready");
             reports.Select(report => report.Entries["actorquorum-leader"].Status == HealthStatus.Healthy)
@@ -36,12 +36,12 @@ public sealed class HealthCheckTests
         var leader = await cluster.LeaderAsync(nodes);
         foreach (var node in nodes.Where(node => node != leader)) await node.StopAsync();
         await Eventually.ShouldBeAsync(() => !leader.IsLeader, "the leader steps down");
-        var alone = await CheckAsync(programs[Array.IndexOf(nodes, leader)]);
-        alone.Entries.Select(entry => entry.Value.Status).ShouldBe([HealthStatus.Unhealthy, HealthStatus.Unhealthy]);
-        alone.Entries["actorquorum"].Description.ShouldBe("No leader has confirmed the state of this node within 1 s.");
-        foreach (var program in programs) await program.DisposeAsync();
+        var reportWithoutQuorum = await CheckAsync(providers[Array.IndexOf(nodes, leader)]);
+        reportWithoutQuorum.Entries.Select(entry => entry.Value.Status).ShouldBe([HealthStatus.Unhealthy, HealthStatus.Unhealthy]);
+        reportWithoutQuorum.Entries["actorquorum"].Description.ShouldBe("No leader has confirmed the state of this node within 1 s.");
+        foreach (var provider in providers) await provider.DisposeAsync();
     }
 
-    private static Task<HealthReport> CheckAsync(IServiceProvider program) =>
-        program.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
+    private static Task<HealthReport> CheckAsync(IServiceProvider provider) =>
+        provider.GetRequiredService<HealthCheckService>().CheckHealthAsync().InTime();
 }

@@ -15,14 +15,14 @@ public sealed class LeaderServiceTests
     public async Task A_service_runs_on_the_leader_and_stops_before_it_starts_on_the_next_leader()
     {
         // The first leader has two election timeouts to stop the service before the next leader starts it.
-        await using var cluster = new OwnCluster(3) { ElectionTimeout = TimeSpan.FromSeconds(1.5) };
+        await using var cluster = new InMemoryCluster(3) { ElectionTimeout = TimeSpan.FromSeconds(1.5) };
         var events = new ConcurrentQueue<string>();
         var hosts = new List<IHost>();
         foreach (var name in new[] { "n1", "n2", "n3" })
             hosts.Add(await StartAsync(cluster.Options(name), services => services.AddSingleton(events).AddLeaderHostedService<Worker>()));
         QuorumNode[] nodes = [.. hosts.Select(host => host.Services.GetRequiredService<QuorumNode>())];
         await Eventually.ShouldBeAsync(() => !events.IsEmpty, "the service runs on some node");
-        var first = NodeOf(events.First());
+        var first = FindNode(events.First());
 
         // Isolate the first leader while its service is still running.
         foreach (var other in nodes.Where(node => node != first))
@@ -32,20 +32,20 @@ public sealed class LeaderServiceTests
         }
 
         await Eventually.ShouldBeAsync(() => events.Count >= 3, "the service runs on another node");
-        var second = NodeOf(events.ElementAt(2));
+        var second = FindNode(events.ElementAt(2));
         var (name1, name2) = (first.Status.Self.Name, second.Status.Self.Name);
         events.Take(2).Select(text => text.Split(' ')[..2]).ShouldBe([["start", name1], ["end", name1]]);
         events.ElementAt(2).ShouldBe($"start {name2} {second.Status.Term}");
         await Task.WhenAll(hosts.Select(host => host.StopAsync())).InTime();
         foreach (var host in hosts) host.Dispose();
 
-        QuorumNode NodeOf(string text) => nodes.Single(node => node.Status.Self.Name == text.Split(' ')[1]);
+        QuorumNode FindNode(string text) => nodes.Single(node => node.Status.Self.Name == text.Split(' ')[1]);
     }
 
     [Fact]
     public async Task A_failing_service_is_logged_and_restarted_with_backoff()
     {
-        await using var cluster = new OwnCluster(1);
+        await using var cluster = new InMemoryCluster(1);
         var (time, log) = (new ManualTime(), new RecordingLoggers());
         var runs = new Runs { Work = _ => throw new TimeoutException("no database") };
         using var host = await StartAsync(
@@ -127,7 +127,7 @@ public sealed class LeaderServiceTests
     [Fact]
     public async Task A_service_that_fails_to_start_finishes_its_work_before_its_scope_is_disposed()
     {
-        await using var cluster = new OwnCluster(1);
+        await using var cluster = new InMemoryCluster(1);
         var events = new ConcurrentQueue<string>();
         using var host = await StartAsync(
             cluster.Options("n1"),
@@ -140,11 +140,11 @@ public sealed class LeaderServiceTests
     [Fact]
     public async Task Each_run_gets_a_new_scope_whose_services_can_inject_the_term()
     {
-        await using var cluster = new OwnCluster(1);
-        var seen = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var cluster = new InMemoryCluster(1);
+        var observedTerm = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var host = await StartAsync(cluster.Options("n1"), services => services
-            .AddSingleton(seen).AddScoped<Repository>().AddLeaderHostedService<WithRepository>());
-        (await seen.Task.InTime()).ShouldBe(host.Services.GetRequiredService<QuorumNode>().Status.Term);
+            .AddSingleton(observedTerm).AddScoped<Repository>().AddLeaderHostedService<WithRepository>());
+        (await observedTerm.Task.InTime()).ShouldBe(host.Services.GetRequiredService<QuorumNode>().Status.Term);
         using var scope = host.Services.CreateScope();
         Should.Throw<InvalidOperationException>(scope.ServiceProvider.GetRequiredService<Repository>)
             .Message.ShouldContain("AddLeaderHostedService");
@@ -154,7 +154,7 @@ public sealed class LeaderServiceTests
     [Fact]
     public async Task A_plain_hosted_service_runs_until_the_node_is_no_longer_the_leader()
     {
-        await using var cluster = new OwnCluster(1);
+        await using var cluster = new InMemoryCluster(1);
         var events = new ConcurrentQueue<string>();
         using var host = await StartAsync(
             cluster.Options("n1"), services => services.AddSingleton(events).AddLeaderHostedService<Listener>());
@@ -227,19 +227,19 @@ public sealed class LeaderServiceTests
     /// </summary>
     private sealed class HalfStarted(Connection connection, ConcurrentQueue<string> events) : BackgroundService
     {
-        private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override async Task StartAsync(CancellationToken cancellationToken)
         {
             await base.StartAsync(cancellationToken);
-            await _begun.Task;
+            await _started.Task;
             throw new TimeoutException("no database");
         }
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             events.Enqueue("start");
-            _begun.SetResult();
+            _started.SetResult();
             await Task.Delay(Timeout.Infinite, stoppingToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
             events.Enqueue("end");
@@ -252,11 +252,11 @@ public sealed class LeaderServiceTests
         public long Term => term.Number;
     }
 
-    private sealed class WithRepository(Repository repository, TaskCompletionSource<long> seen) : BackgroundService
+    private sealed class WithRepository(Repository repository, TaskCompletionSource<long> observedTerm) : BackgroundService
     {
         protected override Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            seen.SetResult(repository.Term);
+            observedTerm.SetResult(repository.Term);
             return Task.CompletedTask;
         }
     }

@@ -36,13 +36,13 @@ public sealed class DiskThreadTests : IDisposable
     [Fact]
     public async Task Disposal_waits_for_the_current_job()
     {
-        var (begun, release) = (new TaskCompletionSource(), new ManualResetEventSlim());
-        _disk.Run(begun.SetResult, release.Wait, () => _steps.Enqueue("done"));
-        await begun.Task.InTime();
-        var end = Task.Run(_disk.Dispose);
-        end.IsCompleted.ShouldBeFalse();
+        var (started, release) = (new TaskCompletionSource(), new ManualResetEventSlim());
+        _disk.Run(started.SetResult, release.Wait, () => _steps.Enqueue("done"));
+        await started.Task.InTime();
+        var disposal = Task.Run(_disk.Dispose);
+        disposal.IsCompleted.ShouldBeFalse();
         release.Set();
-        await end.InTime();
+        await disposal.InTime();
         _steps.ShouldBe(["done"]);
     }
 }

@@ -18,8 +18,8 @@ public sealed class NodeSystemTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(runtime: runtime), systems.Create(runtime: runtime));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
-        systems.Loggers.Shown.ShouldBeEmpty();
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        systems.Loggers.VisibleLines.ShouldBeEmpty();
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class NodeSystemTests
                 loops.Add(EventLoop.Current);
                 sender.Tell(message);
             }, dispatcher);
-            await From(one, two, name).Ask<string>("hello").InTime();
+            await ResolveRemote(one, two, name).Ask<string>("hello").InTime();
         }
 
         loops.Distinct().ShouldHaveSingleItem().ShouldNotBeNull();
@@ -62,7 +62,7 @@ public sealed class NodeSystemTests
                 {
                     threads.Enqueue(Thread.CurrentThread);
                     sender.Tell(message);
-                }, NodeDispatchers.Of(actor)).Ask<string>("hello").InTime();
+                }, NodeDispatchers.GetPath(actor)).Ask<string>("hello").InTime();
             }
         }
 
@@ -77,17 +77,17 @@ public sealed class NodeSystemTests
     public void The_send_queue_has_room_for_a_full_append_window_and_for_a_frame(int window, int frameMiB)
     {
         var limits = new LimitOptions { AppendWindow = window, FrameSizeBytes = frameMiB << 20 };
-        var settings = NodeSystemSettings.Of(new() { Address = new("127.0.0.1", 7101), Limits = limits, Loggers = new RecordingLoggers() });
-        var room = settings.GetByteSize("akka.remote.socket.send-queue")!.Value;
-        room.ShouldBeGreaterThan((long)window * (limits.AppendSizeBytes + limits.RequestSizeBytes));
-        room.ShouldBeGreaterThan(limits.FrameSizeBytes);
+        var settings = NodeSystemSettings.Create(new() { Address = new("127.0.0.1", 7101), Limits = limits, Loggers = new RecordingLoggers() });
+        var capacityBytes = settings.GetByteSize("akka.remote.socket.send-queue")!.Value;
+        capacityBytes.ShouldBeGreaterThan((long)window * (limits.AppendSizeBytes + limits.RequestSizeBytes));
+        capacityBytes.ShouldBeGreaterThan(limits.FrameSizeBytes);
     }
 
     [Fact]
     public async Task A_port_in_use_is_reported()
     {
         await using var systems = new NodeSystems();
-        var port = AddressOf(systems.Create()).Port!.Value;
+        var port = GetAddress(systems.Create()).Port!.Value;
         var error = Should.Throw<IOException>(() => systems.Create(port: port));
         error.Message.ShouldContain($"127.0.0.1:{port}: another process listens there");
         error.InnerException.ShouldBeOfType<SocketException>();
@@ -99,7 +99,7 @@ public sealed class NodeSystemTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create(port: FreePort.Tcp()));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        var echo = From(one, two, "echo");
+        var echo = ResolveRemote(one, two, "echo");
         await echo.Ask<string>("hello").InTime();
         await two.Terminate().InTime();
         await Eventually.ShouldBeAsync(
@@ -110,6 +110,6 @@ public sealed class NodeSystemTests
             },
             "a connection to the stopped member is attempted");
 
-        systems.Loggers.Shown.ShouldBeEmpty();
+        systems.Loggers.VisibleLines.ShouldBeEmpty();
     }
 }

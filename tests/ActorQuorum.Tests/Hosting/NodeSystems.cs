@@ -12,7 +12,7 @@ namespace ActorQuorum.Tests.Hosting;
 internal sealed class NodeSystems : IAsyncDisposable
 {
     // Akka drops messages if a connection takes too long to open, and opening one can take seconds on a busy machine.
-    private static readonly Config Patient = ConfigurationFactory.ParseString(TextSerializer.Settings + """
+    private static readonly Config LongTimeouts = ConfigurationFactory.ParseString(TextSerializer.Settings + """
         akka.remote {
           handshake-timeout = 50s
           transport-failure-detector.acceptable-heartbeat-pause = 50s
@@ -26,15 +26,15 @@ internal sealed class NodeSystems : IAsyncDisposable
 
     public ActorSystem Create(
         string akka = "", NodeRuntime runtime = NodeRuntime.Loop, LimitOptions? limits = null, string host = "127.0.0.1", int port = 0,
-        Socket? listening = null)
+        Socket? listener = null)
     {
         var system = NodeSystem.Create(new()
         {
             Address = new HostAndPort(host, port),
-            Listening = listening,
+            ListeningSocket = listener,
             Runtime = runtime,
             Limits = limits ?? new(),
-            Akka = ConfigurationFactory.ParseString(akka).WithFallback(Patient),
+            Akka = ConfigurationFactory.ParseString(akka).WithFallback(LongTimeouts),
             Loggers = Loggers,
         });
         _systems.Add(system);
@@ -46,12 +46,12 @@ internal sealed class NodeSystems : IAsyncDisposable
         foreach (var system in _systems) await system.Terminate().InTime();
     }
 
-    public static IActorRef From(ActorSystem sender, ActorSystem receiver, string actor) =>
-        ((ExtendedActorSystem)sender).Provider.ResolveActorRef($"{AddressOf(receiver)}/user/{actor}");
+    public static IActorRef ResolveRemote(ActorSystem sender, ActorSystem receiver, string actor) =>
+        ((ExtendedActorSystem)sender).Provider.ResolveActorRef($"{GetAddress(receiver)}/user/{actor}");
 
-    public static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
+    public static Address GetAddress(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
-    public static IPEndPoint EndPointOf(ActorSystem system) => new(IPAddress.Loopback, AddressOf(system).Port!.Value);
+    public static IPEndPoint GetEndPoint(ActorSystem system) => new(IPAddress.Loopback, GetAddress(system).Port!.Value);
 
     /// <summary>Starts an actor that passes each message to a function, on a dispatcher of the node.</summary>
     public static IActorRef Start(

@@ -5,13 +5,13 @@ namespace ActorQuorum.Tests.Hosting;
 
 internal sealed class RecordingLogger : ILogger
 {
-    private readonly ConcurrentQueue<(LogLevel Level, string Text)> lines = [];
+    private readonly ConcurrentQueue<(LogLevel Level, string Text)> _lines = [];
 
-    public IReadOnlyList<string> Infos => [.. lines.Where(l => l.Level == LogLevel.Information).Select(l => l.Text)];
+    public IReadOnlyList<string> Infos => [.. _lines.Where(l => l.Level == LogLevel.Information).Select(l => l.Text)];
 
-    public IReadOnlyList<string> Warnings => [.. lines.Where(l => l.Level == LogLevel.Warning).Select(l => l.Text)];
+    public IReadOnlyList<string> Warnings => [.. _lines.Where(l => l.Level == LogLevel.Warning).Select(l => l.Text)];
 
-    public IReadOnlyList<string> Errors => [.. lines.Where(l => l.Level >= LogLevel.Error).Select(l => l.Text)];
+    public IReadOnlyList<string> Errors => [.. _lines.Where(l => l.Level >= LogLevel.Error).Select(l => l.Text)];
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
@@ -20,5 +20,5 @@ internal sealed class RecordingLogger : ILogger
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        lines.Enqueue((logLevel, $"{formatter(state, exception)} {exception}"));
+        _lines.Enqueue((logLevel, $"{formatter(state, exception)} {exception}"));
 }

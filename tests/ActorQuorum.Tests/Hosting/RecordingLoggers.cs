@@ -11,7 +11,7 @@ internal sealed class RecordingLoggers : ILoggerFactory, ILogger
     public IReadOnlyCollection<string> Lines => _lines;
 
     /// <summary>All lines except debug lines and the warning that Kestrel logs when the machine stalls.</summary>
-    public IEnumerable<string> Shown =>
+    public IEnumerable<string> VisibleLines =>
         _lines.Where(line => !line.StartsWith("Debug", StringComparison.Ordinal)
             && !line.Contains("the heartbeat has been running for", StringComparison.Ordinal));
 

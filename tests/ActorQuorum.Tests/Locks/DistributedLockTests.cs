@@ -9,14 +9,14 @@ namespace ActorQuorum.Tests.Locks;
 [Trait("Issue", "16.4")]
 public sealed class DistributedLockTests : IAsyncLifetime
 {
-    private OwnCluster _cluster = null!;
+    private InMemoryCluster _cluster = null!;
     private ServiceProvider _services = null!;
 
     private IDistributedLock Lock => _services.GetRequiredService<IDistributedLockProvider>().CreateLock("a");
 
     public async Task InitializeAsync()
     {
-        _cluster = await OwnCluster.StartAsync(1);
+        _cluster = await InMemoryCluster.StartAsync(1);
         _services = new ServiceCollection().AddSingleton<IQuorumNode>(_cluster["n1"]).AddQuorumLocks().BuildServiceProvider();
     }
 

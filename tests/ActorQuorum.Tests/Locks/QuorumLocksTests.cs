@@ -8,13 +8,13 @@ namespace ActorQuorum.Tests.Locks;
 public sealed class QuorumLocksTests : IAsyncLifetime
 {
     // Long enough that no lease expires during a test.
-    private static readonly QuorumLockOptions s_long = new() { TimeToLive = TimeSpan.FromMinutes(10) };
-    private OwnCluster _cluster = null!;
+    private static readonly QuorumLockOptions s_longLease = new() { TimeToLive = TimeSpan.FromMinutes(10) };
+    private InMemoryCluster _cluster = null!;
     private QuorumNode _leader = null!;
 
     public async Task InitializeAsync()
     {
-        _cluster = await OwnCluster.StartAsync(3);
+        _cluster = await InMemoryCluster.StartAsync(3);
         _leader = await _cluster.LeaderAsync();
     }
 
@@ -23,12 +23,12 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_lock_has_one_holder_at_a_time_and_an_increasing_fencing_token()
     {
-        await using var ones = new QuorumLocks(_cluster["n1"].Store);
+        await using var locks = new QuorumLocks(_cluster["n1"].Store);
         await using var others = new QuorumLocks(_cluster["n2"].Store);
-        var held = await ones.AcquireAsync("a").InTime();
+        var held = await locks.AcquireAsync("a").InTime();
         (held.Name, held.IsHeld, held.Lost.IsCancellationRequested).ShouldBe(("a", true, false));
         (await others.TryAcquireAsync("a").InTime()).ShouldBeNull();
-        (await ones.TryAcquireAsync("a").InTime()).ShouldBeNull();
+        (await locks.TryAcquireAsync("a").InTime()).ShouldBeNull();
         await using (await others.AcquireAsync("b").InTime())
         {
         }
@@ -93,16 +93,16 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     public async Task A_thousand_locks_need_one_lease_and_one_keep_alive()
     {
         var (time, gateway) = (new ManualTime(), new UnreliableGateway(_cluster["n1"]));
-        await using var locks = new QuorumLocks(new(gateway), s_long with { Time = time });
-        var held = await Task.WhenAll(Enumerable.Range(0, 1000).Select(i => locks.AcquireAsync($"{i}"))).InTime();
-        held.ShouldAllBe(each => each.IsHeld);
+        await using var locks = new QuorumLocks(new(gateway), s_longLease with { Time = time });
+        var handles = await Task.WhenAll(Enumerable.Range(0, 1000).Select(i => locks.AcquireAsync($"{i}"))).InTime();
+        handles.ShouldAllBe(each => each.IsHeld);
         (await _leader.Leases.ListAsync().InTime()).Count.ShouldBe(1);
 
-        time.Advance(s_long.TimeToLive / 3);
+        time.Advance(s_longLease.TimeToLive / 3);
         await Eventually.ShouldBeAsync(() => gateway.KeepAlives > 0, "the lease is renewed");
         await locks.DisposeAsync();
         gateway.KeepAlives.ShouldBe(1);
-        held.ShouldAllBe(each => !each.IsHeld && each.Lost.IsCancellationRequested);
+        handles.ShouldAllBe(each => !each.IsHeld && each.Lost.IsCancellationRequested);
         await CountShouldBeAsync("", 0);
     }
 
@@ -110,7 +110,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     public async Task An_attempt_whose_answer_is_lost_leaves_no_orphaned_key()
     {
         var gateway = new UnreliableGateway(_cluster["n1"]);
-        await using var locks = new QuorumLocks(new(gateway), s_long);
+        await using var locks = new QuorumLocks(new(gateway), s_longLease);
         await using var busy = await locks.AcquireAsync("busy").InTime();
         gateway.NextTransaction = async send =>
         {
@@ -125,21 +125,21 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     public async Task An_attempt_that_takes_effect_late_leaves_no_orphaned_key()
     {
         var (time, gateway) = (new ManualTime(), new UnreliableGateway(_cluster["n1"]));
-        await using var locks = new QuorumLocks(new(gateway), s_long with { Time = time });
+        await using var locks = new QuorumLocks(new(gateway), s_longLease with { Time = time });
         await using var others = new QuorumLocks(_cluster["n2"].Store);
         await using var busy = await locks.AcquireAsync("busy").InTime();
-        Func<Task<CommandResult>>? late = null;
+        Func<Task<CommandResult>>? sendLate = null;
         gateway.NextTransaction = send =>
         {
-            late = send;
+            sendLate = send;
             throw new QuorumException(QuorumError.OutcomeUnknown, "the request is on its way");
         };
         await using (await locks.AcquireAsync("a").InTime())
         {
             // The scan for orphaned keys runs immediately and then periodically.
-            var pause = s_long.TimeToLive / 3;
+            var pause = s_longLease.TimeToLive / 3;
             await Eventually.ShouldBeAsync(() => time.Waiting.Contains(pause), "the first scan has completed");
-            await late!().InTime();
+            await sendLate!().InTime();
             (await CountAsync("a/")).ShouldBe(2);
             time.Advance(pause);
         }
@@ -151,7 +151,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_waiter_that_gives_up_leaves_the_queue()
     {
-        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_long);
+        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_longLease);
         var held = await locks.AcquireAsync("a").InTime();
         using var stop = new CancellationTokenSource();
         var waiting = locks.AcquireAsync("a", stop.Token);
@@ -167,7 +167,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_waiter_can_use_the_maximum_timeout()
     {
-        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_long);
+        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_longLease);
         var held = await locks.AcquireAsync("a").InTime();
         var waiting = locks.TryAcquireAsync("a", TimeSpan.MaxValue);
         await CandidatesShouldBeAsync(2);
@@ -179,8 +179,8 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_waiter_that_has_not_noticed_the_release_does_not_count_as_the_holder()
     {
-        await using var mine = new QuorumLocks(new(new UnreliableGateway(_cluster["n1"]) { AreWatchesSilent = true }), s_long);
-        await using var others = new QuorumLocks(_cluster["n2"].Store, s_long);
+        await using var mine = new QuorumLocks(new(new UnreliableGateway(_cluster["n1"]) { AreWatchesSilent = true }), s_longLease);
+        await using var others = new QuorumLocks(_cluster["n2"].Store, s_longLease);
         var held = await others.AcquireAsync("a").InTime();
         using var stop = new CancellationTokenSource();
         var waiting = mine.AcquireAsync("a", stop.Token);
@@ -199,7 +199,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task The_next_lock_after_a_lost_lease_gets_a_new_lease()
     {
-        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_long);
+        await using var locks = new QuorumLocks(_cluster["n1"].Store, s_longLease);
         await using var first = await locks.AcquireAsync("a").InTime();
         await _leader.Leases.RevokeAsync((await _leader.Leases.ListAsync().InTime()).Single()).InTime();
         await using var next = await locks.AcquireAsync("a").InTime();

@@ -36,7 +36,7 @@ public sealed class RenewedLeaseTests
         _time.Advance(s_timeToLive / 3);
         await Eventually.ShouldBeAsync(() => _cluster.KeepAlives == 1, "the lease is renewed");
         _time.Advance(TimeSpan.FromSeconds(3));
-        answer.SetResult(_cluster.Alive);
+        answer.SetResult(_cluster.LeaseResult);
         await Eventually.ShouldBeAsync(() => _time.Waiting.Any(left => left > TimeSpan.FromSeconds(5)), "the answer extends the lease");
 
         // The lease is valid for 9 seconds after the keep-alive was sent, and 3 of them have already passed.
@@ -52,7 +52,7 @@ public sealed class RenewedLeaseTests
     public async Task A_long_lease_is_renewed_every_two_seconds()
     {
         await using var lease = await GrantAsync();
-        _cluster.KeepAlive = () => Task.FromResult(_cluster.Alive);
+        _cluster.KeepAlive = () => Task.FromResult(_cluster.LeaseResult);
         for (var i = 1; i < 4; i++)
         {
             await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(TimeSpan.FromSeconds(2)), "the next renewal is scheduled");
@@ -71,7 +71,7 @@ public sealed class RenewedLeaseTests
             _time.Pause(TimeSpan.FromSeconds(8));
             lease.IsValid.ShouldBeFalse();
             renewed.SetResult();
-            return Task.FromResult(_cluster.Alive);
+            return Task.FromResult(_cluster.LeaseResult);
         };
         _time.Advance(s_timeToLive / 3);
         await renewed.Task.InTime();
@@ -96,7 +96,7 @@ public sealed class RenewedLeaseTests
 
     private Task<RenewedLease> GrantAsync(TimeSpan answerTime = default)
     {
-        _cluster.Answering = () => _time.Advance(answerTime);
+        _cluster.BeforeAnswer = () => _time.Advance(answerTime);
         return RenewedLease.GrantAsync(new(_cluster), s_timeToLive, _time);
     }
 
@@ -104,19 +104,19 @@ public sealed class RenewedLeaseTests
     {
         private int _keepAlives;
 
-        public CommandResult Alive { get; } = new(0, null, 1, LeaseAnswers.Of(1, (long)s_timeToLive.TotalSeconds));
+        public CommandResult LeaseResult { get; } = new(0, null, 1, LeaseAnswers.Encode(1, (long)s_timeToLive.TotalSeconds));
 
         public int KeepAlives => Volatile.Read(ref _keepAlives);
 
-        public Action Answering { get; set; } = () => { };
+        public Action BeforeAnswer { get; set; } = () => { };
 
         public Func<Task<CommandResult>> KeepAlive { get; set; } = () => throw new QuorumException(QuorumError.NoLeader, "nobody leads");
 
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
         {
-            Answering();
-            Answering = () => { };
-            return Task.FromResult(Alive);
+            BeforeAnswer();
+            BeforeAnswer = () => { };
+            return Task.FromResult(LeaseResult);
         }
 
         public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)

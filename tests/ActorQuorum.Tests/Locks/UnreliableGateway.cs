@@ -19,14 +19,14 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        if (NextTransaction is not { } send || KindOf(command) != CommandKind.Txn) return _gateway.ProposeAsync(command, cancellationToken);
+        if (NextTransaction is not { } send || GetKind(command) != CommandKind.Txn) return _gateway.ProposeAsync(command, cancellationToken);
         NextTransaction = null;
         return send(() => _gateway.ProposeAsync(command, default));
     }
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
-        if (KindOf(query) == CommandKind.LeaseKeepAlive) Interlocked.Increment(ref _keepAlives);
+        if (GetKind(query) == CommandKind.LeaseKeepAlive) Interlocked.Increment(ref _keepAlives);
         return _gateway.QueryAsync(query, consistency, cancellationToken);
     }
 
@@ -39,5 +39,5 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
         yield break;
     }
 
-    private static CommandKind KindOf(ReadOnlyMemory<byte> command) => Command.TryOpen(command, out var kind, out _) ? kind : default;
+    private static CommandKind GetKind(ReadOnlyMemory<byte> command) => Command.TryDecode(command, out var kind, out _) ? kind : default;
 }

@@ -11,7 +11,7 @@ public sealed class MetricReaderTests : IDisposable
 
     public MetricReaderTests()
     {
-        _meter = NodeInstruments.MeterOf("test", _scope, "n1");
+        _meter = NodeInstruments.CreateMeter("test", _scope, "n1");
         _reader = new MetricReader(_scope);
     }
 
@@ -69,12 +69,12 @@ public sealed class MetricReaderTests : IDisposable
     [Fact]
     public void An_observed_value_replaces_the_previous_one()
     {
-        var told = 5L;
+        var observedValue = 5L;
         IEnumerable<Measurement<long>> peers = [new(1, Tag("peer", "n2")), new(2, Tag("peer", "n3"))];
-        _meter.CreateObservableCounter("c", () => told);
+        _meter.CreateObservableCounter("c", () => observedValue);
         _meter.CreateObservableGauge("g", () => peers);
         _reader.Collect();
-        told = 7;
+        observedValue = 7;
         peers = [new(9, Tag("peer", "n3"))];
         var families = _reader.Collect();
         families.Select(family => (family.Name, family.Kind)).ShouldBe([("c", MetricKind.Counter), ("g", MetricKind.Gauge)]);
@@ -97,7 +97,7 @@ public sealed class MetricReaderTests : IDisposable
     [Fact]
     public void Meters_of_other_nodes_in_the_same_process_are_ignored()
     {
-        using var other = NodeInstruments.MeterOf("test", new object(), "n2");
+        using var other = NodeInstruments.CreateMeter("test", new object(), "n2");
         other.CreateCounter<long>("theirs").Add(1);
         _meter.CreateCounter<long>("ours").Add(1);
         _reader.Collect().Select(family => family.Name).ShouldBe(["ours"]);

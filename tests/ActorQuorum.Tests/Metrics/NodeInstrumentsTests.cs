@@ -85,7 +85,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
     {
         await FollowerAsync();
         await _nodes[0].ProposeAsync(Put("k"));
-        DocumentedInstruments.Under("## The node").ShouldBe(DocumentedInstruments.Of(_readers[0]));
+        DocumentedInstruments.FromSection("## The node").ShouldBe(DocumentedInstruments.FromReader(_readers[0]));
     }
 
     [Fact]
@@ -105,8 +105,8 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
     private static async Task UntilAsync(Func<bool> condition)
     {
         using var deadline = new CancellationTokenSource(Timeout);
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!condition()) await pace.WaitForNextTickAsync(deadline.Token);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        while (!condition()) await timer.WaitForNextTickAsync(deadline.Token);
     }
 
     /// <summary>Waits until all nodes agree on the leader, and returns the index of a follower.</summary>

@@ -53,7 +53,7 @@ internal sealed class DiskCluster(int count, int members = 0) : IAsyncDisposable
     }
 
     /// <summary>Waits until the given nodes (all nodes by default) agree on a leader, and returns it.</summary>
-    public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> among) => Leadership.LeaderAsync(among.Any() ? among : Nodes);
+    public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> nodes) => Leadership.LeaderAsync(nodes.Any() ? nodes : Nodes);
 
     public async ValueTask DisposeAsync()
     {

@@ -10,7 +10,7 @@ public sealed class ExportTests
     [Fact]
     public async Task The_number_of_simultaneous_exports_is_limited()
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
         var node = (ISnapshotNode)cluster["n1"];
         var exports = await Task.WhenAll(Enumerable.Range(0, MaxCallers).Select(_ => node.ExportAsync(default))).InTime();
@@ -25,7 +25,7 @@ public sealed class ExportTests
     public async Task A_cancelled_export_makes_room_for_another()
     {
         // One of two members is running, so there is no leader and nothing to export yet.
-        await using var cluster = new OwnCluster(2);
+        await using var cluster = new InMemoryCluster(2);
         var node = (ISnapshotNode)await cluster.StartAsync("n1");
         using var one = new CancellationTokenSource();
         using var all = new CancellationTokenSource();

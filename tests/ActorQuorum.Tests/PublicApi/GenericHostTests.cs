@@ -31,14 +31,14 @@ public sealed class GenericHostTests
     [Fact]
     public async Task A_failed_node_stops_the_host_if_configured()
     {
-        foreach (var isAsked in new[] { true, false })
+        foreach (var stopsHost in new[] { true, false })
         {
             var builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Configuration.AddInMemoryCollection(Settings("memory", Loopback.FreeAddress()));
             builder.Services.AddActorQuorum(builder.Configuration, quorum =>
             {
                 quorum.AddProcessor("starve", (_, _) => throw new InsufficientExecutionStackException("no stack"));
-                if (isAsked) quorum.StopHostWhenNodeFails();
+                if (stopsHost) quorum.StopHostWhenNodeFails();
             });
             using var host = builder.Build();
             await host.StartAsync().InTime();
@@ -49,7 +49,7 @@ public sealed class GenericHostTests
 
             await Should.ThrowAsync<InsufficientExecutionStackException>(() => node.Completion.InTime());
             var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
-            if (isAsked) await Eventually.ShouldBeAsync(() => lifetime.ApplicationStopping.IsCancellationRequested, "the host stops");
+            if (stopsHost) await Eventually.ShouldBeAsync(() => lifetime.ApplicationStopping.IsCancellationRequested, "the host stops");
             else lifetime.ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
             await host.StopAsync().InTime();
         }
@@ -126,10 +126,10 @@ public sealed class GenericHostTests
     [Fact]
     public async Task A_host_does_not_start_when_its_node_cannot_start()
     {
-        using var taken = new TcpListener(IPAddress.Loopback, 0);
-        taken.Start();
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddActorQuorum(Configuration(Settings("memory", taken.LocalEndpoint.ToString()!)));
+        builder.Services.AddActorQuorum(Configuration(Settings("memory", listener.LocalEndpoint.ToString()!)));
         using var host = builder.Build();
         (await Should.ThrowAsync<IOException>(() => host.StartAsync())).Message.ShouldContain("another process listens there");
     }
@@ -152,9 +152,9 @@ public sealed class GenericHostTests
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            await foreach (var part in node.RoleChanges(stoppingToken))
+            await foreach (var role in node.RoleChanges(stoppingToken))
             {
-                if (part.Role != Role.Leader) continue;
+                if (role.Role != Role.Leader) continue;
                 Answer.TrySetResult(await node.EnqueueAsync("echo", "from the worker", stoppingToken));
                 return;
             }

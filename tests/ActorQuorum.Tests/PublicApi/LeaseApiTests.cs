@@ -4,14 +4,14 @@ namespace ActorQuorum.Tests.PublicApi;
 
 public sealed class LeaseApiTests : IAsyncLifetime
 {
-    private OwnCluster _cluster = null!;
+    private InMemoryCluster _cluster = null!;
     private QuorumNode _follower = null!;
 
     private QuorumLeases Leases => _follower.Leases;
 
     public async Task InitializeAsync()
     {
-        _cluster = await OwnCluster.StartAsync(3);
+        _cluster = await InMemoryCluster.StartAsync(3);
         var leader = await _cluster.LeaderAsync();
         _follower = _cluster.Nodes.First(node => node != leader);
     }

@@ -29,8 +29,8 @@ public sealed class LocalClusterTests : IDisposable
 
         await using var next = await QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName);
         (await next.Store.GetAsync("greeting"))!.Value.ToString().ShouldBe("hello");
-        var taken = await Should.ThrowAsync<IOException>(() => QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName));
-        taken.Message.ShouldContain(_directory.FullName);
+        var error = await Should.ThrowAsync<IOException>(() => QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName));
+        error.Message.ShouldContain(_directory.FullName);
     }
 
     [Fact]

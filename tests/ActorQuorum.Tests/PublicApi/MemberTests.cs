@@ -6,23 +6,23 @@ public sealed class MemberTests
     [Fact]
     public async Task Two_members_can_be_attached_in_one_change_and_detached_again()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
-        var asked = cluster["n1"];
-        await asked.Store.PutAsync("before", "1").InTime();
+        await using var cluster = await InMemoryCluster.StartAsync(3);
+        var contact = cluster["n1"];
+        await contact.Store.PutAsync("before", "1").InTime();
 
-        var members = await asked.AttachAsync([new("n4", "n4:1", "n4:2"), new("n5", "n5:1", "n5:2")]).InTime();
+        var members = await contact.AttachAsync([new("n4", "n4:1", "n4:2"), new("n5", "n5:1", "n5:2")]).InTime();
 
         members.Select(member => (member.Name, member.IsLearner))
             .ShouldBe([("n1", false), ("n2", false), ("n3", false), ("n4", true), ("n5", true)]);
-        foreach (var name in new[] { "n4", "n5" }) await cluster.JoinAsync(name, asked, members);
+        foreach (var name in new[] { "n4", "n5" }) await cluster.JoinAsync(name, contact, members);
         await Eventually.ShouldBeAsync(
             () => cluster.Nodes.All(node => node.Members.Count == 5 && node.Members.All(member => !member.IsLearner)),
             "all members are voters");
         (await cluster["n5"].Store.GetAsync("before").InTime())!.Value.ToString().ShouldBe("1");
 
         var leader = await cluster.LeaderAsync();
-        MemberId[] gone = [.. cluster.Nodes.Where(node => node != leader).Take(2).Select(node => node.Status.Self.Id)];
-        (await Retry.WhileAsync(() => leader.DetachAsync(gone), QuorumError.ChangeInProgress)).Count.ShouldBe(3);
+        MemberId[] detached = [.. cluster.Nodes.Where(node => node != leader).Take(2).Select(node => node.Status.Self.Id)];
+        (await Retry.WhileAsync(() => leader.DetachAsync(detached), QuorumError.ChangeInProgress)).Count.ShouldBe(3);
         await leader.Store.PutAsync("after", "2").InTime();
     }
 
@@ -30,18 +30,18 @@ public sealed class MemberTests
     [Trait("Row", "CO-6")]
     public async Task A_detached_member_refuses_requests()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
-        var gone = cluster.Nodes.First(node => node != leader);
-        await leader.DetachAsync([gone.Status.Self.Id]).InTime();
-        await Eventually.ShouldBeAsync(() => gone.Members.Count == 2, "the node knows that it was detached");
-        (await Should.ThrowAsync<QuorumException>(() => gone.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.NotAMember);
+        var detached = cluster.Nodes.First(node => node != leader);
+        await leader.DetachAsync([detached.Status.Self.Id]).InTime();
+        await Eventually.ShouldBeAsync(() => detached.Members.Count == 2, "the node knows that it was detached");
+        (await Should.ThrowAsync<QuorumException>(() => detached.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.NotAMember);
     }
 
     [Fact]
     public async Task A_learner_follows_without_a_vote_until_it_is_promoted()
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         var founder = cluster["n1"];
         await founder.Store.PutAsync("k", "v").InTime();
         var members = await founder.AttachLearnersAsync([new("n4", "n4:1")]).InTime();
@@ -67,27 +67,27 @@ public sealed class MemberTests
     [Trait("Row", "CO-6")]
     public async Task An_invalid_membership_change_is_refused()
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         var founder = cluster["n1"];
         await cluster.LeaderAsync();
         await founder.AttachLearnersAsync([new("n4", "n4:1")]).InTime();
         var before = founder.Members;
 
-        await RefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n4", "elsewhere:1")]));
-        await RefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n5", "n4:1")]));
-        await RefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n5", "n5:1"), new("n6", "n5:1")]));
-        await RefusedAsync(QuorumError.NoSuchMember, () => founder.DetachAsync([new MemberId(5)]));
-        await RefusedAsync(QuorumError.NoSuchMember, () => founder.DetachAsync([]));
-        await RefusedAsync(QuorumError.NoSuchMember, () => founder.PromoteAsync([new MemberId(5)]));
-        await RefusedAsync(QuorumError.TooFewVoters, () => founder.DetachAsync([founder.Status.Self.Id]));
-        foreach (var many in new[] { 63, 70 })
-            await RefusedAsync(
+        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n4", "elsewhere:1")]));
+        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n5", "n4:1")]));
+        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => founder.AttachAsync([new("n5", "n5:1"), new("n6", "n5:1")]));
+        await ShouldBeRefusedAsync(QuorumError.NoSuchMember, () => founder.DetachAsync([new MemberId(5)]));
+        await ShouldBeRefusedAsync(QuorumError.NoSuchMember, () => founder.DetachAsync([]));
+        await ShouldBeRefusedAsync(QuorumError.NoSuchMember, () => founder.PromoteAsync([new MemberId(5)]));
+        await ShouldBeRefusedAsync(QuorumError.TooFewVoters, () => founder.DetachAsync([founder.Status.Self.Id]));
+        foreach (var count in new[] { 63, 70 })
+            await ShouldBeRefusedAsync(
                 QuorumError.TooManyMembers,
-                () => founder.AttachLearnersAsync([.. Enumerable.Range(10, many).Select(i => new NewMember($"n{i}", $"n{i}:1"))]));
+                () => founder.AttachLearnersAsync([.. Enumerable.Range(10, count).Select(i => new NewMember($"n{i}", $"n{i}:1"))]));
         var tooLong = $"n5:{new string('0', 255)}1";
-        await RefusedAsync(QuorumError.Refused, () => founder.AttachAsync([new("n5", tooLong)]));
-        await RefusedAsync(QuorumError.Refused, () => founder.UpdateAsync(founder.Status.Self.Id, new("", "", tooLong)));
-        await RefusedAsync(
+        await ShouldBeRefusedAsync(QuorumError.Refused, () => founder.AttachAsync([new("n5", tooLong)]));
+        await ShouldBeRefusedAsync(QuorumError.Refused, () => founder.UpdateAsync(founder.Status.Self.Id, new("", "", tooLong)));
+        await ShouldBeRefusedAsync(
             QuorumError.NoSuchMember, () => founder.DetachAsync([.. Enumerable.Range(10, 70).Select(i => new MemberId((ulong)i))]));
         foreach (var bad in new NewMember[] { new("no name", "a:1"), new("n5", "nowhere"), new("n5", ""), new("n5", "a:1", "b:0") })
             await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([bad]));
@@ -99,7 +99,7 @@ public sealed class MemberTests
     [Fact]
     public async Task A_member_can_change_its_address_and_keeps_everything_else()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         var id = cluster["n3"].Status.Self.Id;
         var members = await cluster["n1"].UpdateAsync(id, new("", "", "elsewhere:2")).InTime();
         members.Single(member => member.Id == id).ShouldBe(new MemberInfo(id, "n3", "n3:1", "elsewhere:2"));
@@ -108,9 +108,9 @@ public sealed class MemberTests
     [Fact]
     public async Task Two_members_cannot_have_the_same_name()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         var id = cluster["n3"].Status.Self.Id;
-        await RefusedAsync(QuorumError.AlreadyAMember, () => cluster["n1"].UpdateAsync(id, new("n2", "")));
+        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => cluster["n1"].UpdateAsync(id, new("n2", "")));
     }
 
     [Theory]
@@ -118,12 +118,12 @@ public sealed class MemberTests
     [InlineData(400d * 24 * 3600)]
     public async Task An_invalid_timeout_is_an_argument_error(double seconds)
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
         await Should.ThrowAsync<ArgumentOutOfRangeException>(
             () => cluster["n1"].AttachAsync([new("n4", "n4:1")], TimeSpan.FromSeconds(seconds)).InTime());
     }
 
-    private static async Task RefusedAsync(QuorumError error, Func<Task> change) =>
+    private static async Task ShouldBeRefusedAsync(QuorumError error, Func<Task> change) =>
         (await Should.ThrowAsync<QuorumException>(() => change().InTime())).Error.ShouldBe(error);
 }

@@ -30,16 +30,16 @@ public sealed class RepairTests
     public async Task A_repaired_node_stays_in_the_cluster_that_it_formed_alone()
     {
         await using var cluster = new DiskCluster(3);
-        var node = await cluster.StartAsync("n1", change: _ => Alone("n1"));
+        var node = await cluster.StartAsync("n1", change: _ => SoloOptions("n1"));
         await cluster.LeaderAsync();
         await node.Store.PutAsync("key", "value").InTime();
         await node.SoloAsync().InTime();
         var clusterId = node.Status.ClusterId;
         var members = await Retry.WhileAsync(
-            () => node.AttachAsync([new("n2", Alone("n2").Members[0].Peer), new("n3", Alone("n3").Members[0].Peer)]),
+            () => node.AttachAsync([new("n2", SoloOptions("n2").Members[0].Peer), new("n3", SoloOptions("n3").Members[0].Peer)]),
             QuorumError.NoLeader, QuorumError.ChangeInProgress);
         foreach (var name in new[] { "n2", "n3" })
-            await cluster.StartAsync(name, change: _ => Alone(name) with { Join = ClusterJoin.Find(Alone(name), clusterId, members) });
+            await cluster.StartAsync(name, change: _ => SoloOptions(name) with { Join = ClusterJoin.Find(SoloOptions(name), clusterId, members) });
         await Eventually.ShouldBeAsync(
             () => cluster.Nodes.All(each => each.Members.Count == 3 && each.Members.All(member => !member.IsLearner)),
             "all members are voters");
@@ -49,14 +49,14 @@ public sealed class RepairTests
         await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "the node has the data and can vote");
         node.Status.ClusterId.ShouldBe(clusterId);
 
-        NodeOptions Alone(string name) =>
+        NodeOptions SoloOptions(string name) =>
             cluster.Options(name) with { Members = [.. cluster.Options(name).Members.Where(member => member.Name == name)] };
     }
 
     [Fact]
     public async Task A_repaired_node_without_a_disk_votes_again()
     {
-        await using var cluster = await OwnCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         await leader.Store.PutAsync("key", "value").InTime();
         var node = cluster.Nodes.First(other => other != leader);
@@ -68,7 +68,7 @@ public sealed class RepairTests
     public async Task A_repaired_node_without_a_disk_does_not_found_a_cluster()
     {
         using var loggers = new RecordingLoggers();
-        await using var cluster = new OwnCluster(1);
+        await using var cluster = new InMemoryCluster(1);
         var node = await cluster.StartAsync("n1", loggers: loggers);
         await cluster.LeaderAsync();
 

@@ -30,8 +30,8 @@ public sealed class SoloTests
         var next = await cluster.LeaderAsync(others);
         await next.EnqueueAsync("note", "after").InTime();
         next.Status.ClusterId.ShouldBe(clusterId);
-        (await KeysOf(node)).ShouldBe(["before", "mine"]);
-        (await KeysOf(others[0])).ShouldBe(["after", "before"]);
+        (await GetKeysAsync(node)).ShouldBe(["before", "mine"]);
+        (await GetKeysAsync(others[0])).ShouldBe(["after", "before"]);
         node.Completion.IsCompleted.ShouldBeFalse();
     }
 
@@ -61,13 +61,13 @@ public sealed class SoloTests
         await node.SoloAsync().InTime();
 
         (await Should.ThrowAsync<QuorumException>(() => logged.InTime())).ShouldSatisfyAllConditions(
-            unknown => unknown.Error.ShouldBe(QuorumError.OutcomeUnknown),
-            unknown => unknown.Message.ShouldContain("read the data before you retry"));
+            error => error.Error.ShouldBe(QuorumError.OutcomeUnknown),
+            error => error.Message.ShouldContain("read the data before you retry"));
         (await Should.ThrowAsync<QuorumException>(() => waiting.InTime())).ShouldSatisfyAllConditions(
-            undone => undone.Error.ShouldBe(QuorumError.NoLeader),
-            undone => undone.Message.ShouldContain("retry in a moment"));
+            error => error.Error.ShouldBe(QuorumError.NoLeader),
+            error => error.Message.ShouldContain("retry in a moment"));
         await node.Store.PutAsync("waiting", "2").InTime();
-        (await KeysOf(node)).ShouldBe(["before", "logged", "waiting"]);
+        (await GetKeysAsync(node)).ShouldBe(["before", "logged", "waiting"]);
     }
 
     [Fact]
@@ -75,25 +75,25 @@ public sealed class SoloTests
     {
         await using var cluster = await DiskCluster.StartAsync(1);
         var node = await cluster.LeaderAsync();
-        var told = new ConcurrentQueue<string>();
-        using var enough = new CancellationTokenSource();
+        var events = new ConcurrentQueue<string>();
+        using var stop = new CancellationTokenSource();
         var work = node.WhileLeadingAsync(
-            async (part, leading) =>
+            async (role, leadership) =>
             {
-                told.Enqueue($"begins {part.Term}");
-                var over = new TaskCompletionSource();
-                using var end = leading.Register(over.SetResult);
-                await over.Task;
-                told.Enqueue($"ends {part.Term}");
+                events.Enqueue($"begins {role.Term}");
+                var cancelled = new TaskCompletionSource();
+                using var registration = leadership.Register(cancelled.SetResult);
+                await cancelled.Task;
+                events.Enqueue($"ends {role.Term}");
             },
-            enough.Token);
-        await Eventually.ShouldBeAsync(() => told.Count == 1, "the work starts");
+            stop.Token);
+        await Eventually.ShouldBeAsync(() => events.Count == 1, "the work starts");
         var term = node.Status.Term;
 
         await node.SoloAsync().InTime();
-        await Eventually.ShouldBeAsync(() => told.Count == 3, "the work restarts");
+        await Eventually.ShouldBeAsync(() => events.Count == 3, "the work restarts");
 
-        told.ShouldBe([$"begins {term}", $"ends {term}", $"begins {node.Status.Term}"]);
+        events.ShouldBe([$"begins {term}", $"ends {term}", $"begins {node.Status.Term}"]);
         work.IsCompleted.ShouldBeFalse();
         await node.StopAsync().InTime();
         await work.InTime();
@@ -123,7 +123,7 @@ public sealed class SoloTests
     [Fact]
     public async Task A_node_that_cannot_go_solo_says_why_and_continues()
     {
-        await using var cluster = await OwnCluster.StartAsync(1);
+        await using var cluster = await InMemoryCluster.StartAsync(1);
         var inMemory = await cluster.LeaderAsync();
         (await Should.ThrowAsync<InvalidOperationException>(() => inMemory.SoloAsync())).Message.ShouldContain("stores nothing on disk");
         await inMemory.Store.PutAsync("k", "v").InTime();
@@ -149,7 +149,7 @@ public sealed class SoloTests
 
         node.Status.ClusterId.ShouldBe(clusterId);
         await node.Store.PutAsync("after", "1").InTime();
-        (await KeysOf(node)).ShouldBe(["after", "before"]);
+        (await GetKeysAsync(node)).ShouldBe(["after", "before"]);
         node.Completion.IsCompleted.ShouldBeFalse();
     }
 
@@ -160,22 +160,22 @@ public sealed class SoloTests
         var starts = 0;
         var network = new TestNetwork
         {
-            Listening = () => ++starts == 2 ? Task.FromException(new IOException("another process uses the port")) : Task.CompletedTask,
+            BeforeListen = () => ++starts == 2 ? Task.FromException(new IOException("another process uses the port")) : Task.CompletedTask,
         };
         var node = await cluster.StartAsync("n1", change: options => options with { Akka = network.Settings });
         await node.Store.PutAsync("before", "1").InTime();
         var clusterId = node.Status.ClusterId;
 
-        var told = await Should.ThrowAsync<IOException>(() => node.SoloAsync().InTime());
+        var error = await Should.ThrowAsync<IOException>(() => node.SoloAsync().InTime());
 
-        told.Message.ShouldStartWith("n1 could not restart: ");
-        told.Message.ShouldContain("another process uses the port");
-        (await Should.ThrowAsync<IOException>(() => node.Completion.InTime())).ShouldBeSameAs(told);
+        error.Message.ShouldStartWith("n1 could not restart: ");
+        error.Message.ShouldContain("another process uses the port");
+        (await Should.ThrowAsync<IOException>(() => node.Completion.InTime())).ShouldBeSameAs(error);
         (await Should.ThrowAsync<QuorumException>(() => node.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.Stopped);
         await cluster.StopAsync("n1");
-        var again = await cluster.StartAsync("n1");
-        again.Status.ClusterId.ShouldNotBe(clusterId);
-        (await again.Store.GetAsync("before").InTime())!.Value.ToString().ShouldBe("1");
+        var restarted = await cluster.StartAsync("n1");
+        restarted.Status.ClusterId.ShouldNotBe(clusterId);
+        (await restarted.Store.GetAsync("before").InTime())!.Value.ToString().ShouldBe("1");
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class SoloTests
         await using var cluster = new DiskCluster(1);
         var starts = 0;
         var busy = new IOException("busy", new SocketException((int)SocketError.AddressAlreadyInUse));
-        var network = new TestNetwork { Listening = () => ++starts == 2 ? Task.FromException(busy) : Task.CompletedTask };
+        var network = new TestNetwork { BeforeListen = () => ++starts == 2 ? Task.FromException(busy) : Task.CompletedTask };
         var node = await cluster.StartAsync("n1", change: options => options with { Akka = network.Settings });
         await node.Store.PutAsync("before", "1").InTime();
         await node.SoloAsync().InTime();
@@ -196,23 +196,23 @@ public sealed class SoloTests
     public async Task Requests_fail_immediately_while_the_node_restarts()
     {
         await using var cluster = new DiskCluster(1);
-        var (starts, isBetween, go) = (0, new TaskCompletionSource(), new TaskCompletionSource());
+        var (starts, restartReached, resume) = (0, new TaskCompletionSource(), new TaskCompletionSource());
         var network = new TestNetwork
         {
-            Listening = () =>
+            BeforeListen = () =>
             {
                 if (++starts == 1) return Task.CompletedTask;
-                isBetween.SetResult();
-                return go.Task;
+                restartReached.SetResult();
+                return resume.Task;
             },
         };
         var node = await cluster.StartAsync("n1", change: options => options with { Akka = network.Settings });
         await node.Store.PutAsync("before", "1").InTime();
-        var turning = node.SoloAsync();
+        var solo = node.SoloAsync();
         var stopping = Task.CompletedTask;
         try
         {
-            await isBetween.Task.InTime();
+            await restartReached.Task.InTime();
             (node.Role, node.Leader).ShouldBe((Role.Follower, null));
             (await Should.ThrowAsync<QuorumException>(() => node.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.NoLeader);
             (await Should.ThrowAsync<QuorumException>(() => node.SoloAsync().InTime())).Error.ShouldBe(QuorumError.ChangeInProgress);
@@ -222,10 +222,10 @@ public sealed class SoloTests
         }
         finally
         {
-            go.SetResult();
+            resume.SetResult();
         }
 
-        await turning.InTime();
+        await solo.InTime();
         await stopping.InTime();
         node.Completion.Status.ShouldBe(TaskStatus.RanToCompletion);
     }
@@ -249,7 +249,7 @@ public sealed class SoloTests
         node.Status.ClusterId.ShouldBe(clusterId);
         await Eventually.ShouldBeAsync(() => node.Status.CanVote, "the node can vote again");
         await node.Store.PutAsync("after", "1").InTime();
-        (await KeysOf(node)).ShouldBe(["after", "before"]);
+        (await GetKeysAsync(node)).ShouldBe(["after", "before"]);
 
         // With n1 stopped, the vote of this node is needed.
         await cluster["n1"].StopAsync().InTime();
@@ -277,7 +277,7 @@ public sealed class SoloTests
         node.Status.LastIndex.ShouldBe(0);
     }
 
-    private static async Task<string[]> KeysOf(QuorumNode node)
+    private static async Task<string[]> GetKeysAsync(QuorumNode node)
     {
         var page = await node.Store.RangeAsync(ActorQuorum.Stores.StoreRange.All).InTime();
         return [.. page.Entries.Select(entry => entry.Key.ToString())];

@@ -5,11 +5,11 @@ namespace ActorQuorum.Tests.PublicApi;
 [Trait("Row", "CO-6")]
 public sealed class StoreTests : IAsyncLifetime
 {
-    private OwnCluster _cluster = null!;
+    private InMemoryCluster _cluster = null!;
 
     private QuorumStore Store => _cluster["n1"].Store;
 
-    public async Task InitializeAsync() => _cluster = await OwnCluster.StartAsync(1);
+    public async Task InitializeAsync() => _cluster = await InMemoryCluster.StartAsync(1);
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
@@ -34,15 +34,15 @@ public sealed class StoreTests : IAsyncLifetime
         byte[] high = [255, 255];
         await Store.PutAsync(high, "high");
 
-        (await Keys(StoreRange.All)).Count.ShouldBe(7);
-        (await Keys(StoreRange.StartingWith(""))).Count.ShouldBe(7);
-        (await Keys(StoreRange.StartingWith("b"))).ShouldBe(["b", "b/1", "b/2", "b\u007f"]);
-        (await Keys(StoreRange.StartingWith("b/"))).ShouldBe(["b/1", "b/2"]);
-        (await Keys(StoreRange.Between("b", "b/2"))).ShouldBe(["b", "b/1"]);
-        (await Keys(StoreRange.Between("c", "b"))).ShouldBeEmpty();
-        (await Keys(StoreRange.Between(new byte[] { 0 }, new byte[] { 0 }))).ShouldBeEmpty();
-        (await Keys(StoreRange.From("c"))).Count.ShouldBe(2);
-        (await Keys(StoreRange.Of("c"))).ShouldBe(["c"]);
+        (await GetKeysAsync(StoreRange.All)).Count.ShouldBe(7);
+        (await GetKeysAsync(StoreRange.StartingWith(""))).Count.ShouldBe(7);
+        (await GetKeysAsync(StoreRange.StartingWith("b"))).ShouldBe(["b", "b/1", "b/2", "b\u007f"]);
+        (await GetKeysAsync(StoreRange.StartingWith("b/"))).ShouldBe(["b/1", "b/2"]);
+        (await GetKeysAsync(StoreRange.Between("b", "b/2"))).ShouldBe(["b", "b/1"]);
+        (await GetKeysAsync(StoreRange.Between("c", "b"))).ShouldBeEmpty();
+        (await GetKeysAsync(StoreRange.Between(new byte[] { 0 }, new byte[] { 0 }))).ShouldBeEmpty();
+        (await GetKeysAsync(StoreRange.From("c"))).Count.ShouldBe(2);
+        (await GetKeysAsync(StoreRange.Of("c"))).ShouldBe(["c"]);
         (await Store.RangeAsync(StoreRange.StartingWith(new byte[] { 255 }))).Entries.ShouldHaveSingleItem().Key.ToArray().ShouldBe(high);
         (await Store.DeleteAsync(StoreRange.StartingWith("b/"))).ShouldBe(2);
         (await Store.RangeAsync(StoreRange.All)).Count.ShouldBe(5);
@@ -81,6 +81,6 @@ public sealed class StoreTests : IAsyncLifetime
         Should.Throw<ArgumentException>(() => StoreRange.Between("a", ""));
     }
 
-    private async Task<IReadOnlyList<string>> Keys(StoreRange range) =>
+    private async Task<IReadOnlyList<string>> GetKeysAsync(StoreRange range) =>
         [.. (await Store.RangeAsync(range)).Entries.Select(entry => entry.Key.ToString())];
 }

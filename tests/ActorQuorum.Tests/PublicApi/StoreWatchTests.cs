@@ -4,9 +4,9 @@ namespace ActorQuorum.Tests.PublicApi;
 
 public sealed class StoreWatchTests : IAsyncLifetime
 {
-    private OwnCluster _cluster = null!;
+    private InMemoryCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await OwnCluster.StartAsync(3);
+    public async Task InitializeAsync() => _cluster = await InMemoryCluster.StartAsync(3);
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
@@ -36,7 +36,7 @@ public sealed class StoreWatchTests : IAsyncLifetime
     {
         var leader = await _cluster.LeaderAsync();
         await leader.Store.PutAsync("a", "before").InTime();
-        await AppliedAsync(leader);
+        await WaitUntilAppliedAsync(leader);
         var changes = leader.Store.WatchAsync(StoreRange.All);
         await leader.Store.PutAsync("a", "after").InTime();
         await foreach (var change in changes)
@@ -52,7 +52,7 @@ public sealed class StoreWatchTests : IAsyncLifetime
         var leader = await _cluster.LeaderAsync();
         for (var i = 0; i < 5; i++) await leader.Store.PutAsync("a", $"{i}").InTime();
         await leader.ProposeAsync(TestKit.Cluster.StoredText.Compact(4)).InTime();
-        await AppliedAsync(leader);
+        await WaitUntilAppliedAsync(leader);
         var compacted = await Should.ThrowAsync<CompactedException>(
             () => NextAsync(leader.Store.WatchAsync(StoreRange.All, 3).GetAsyncEnumerator()));
         compacted.CompactedRevision.ShouldBe(4);
@@ -73,7 +73,7 @@ public sealed class StoreWatchTests : IAsyncLifetime
     }
 
     /// <summary>Waits until a node has applied all earlier writes, because a watch starts from the node's local state.</summary>
-    private static Task<StoreEntry?> AppliedAsync(QuorumNode node) => node.Store.GetAsync("a").InTime();
+    private static Task<StoreEntry?> WaitUntilAppliedAsync(QuorumNode node) => node.Store.GetAsync("a").InTime();
 
     private static async Task<StoreChanges> NextAsync(IAsyncEnumerator<StoreChanges> changes)
     {

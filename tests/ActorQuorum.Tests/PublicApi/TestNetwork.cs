@@ -21,21 +21,21 @@ internal sealed class TestNetwork
     public Config Settings => InMemoryTransport.Settings(_name, typeof(TestTransport));
 
     /// <summary>Runs before a node listens.</summary>
-    public Func<Task> Listening { get; set; } = () => Task.CompletedTask;
+    public Func<Task> BeforeListen { get; set; } = () => Task.CompletedTask;
 
     /// <summary>Breaks the connection from one node to another. The opposite direction keeps working.</summary>
     public void Cut(QuorumNode from, QuorumNode to)
     {
-        var way = (from.Status.Self.PeerAddress, to.Status.Self.PeerAddress);
-        _cuts[way] = true;
+        var route = (from.Status.Self.PeerAddress, to.Status.Self.PeerAddress);
+        _cuts[route] = true;
         foreach (var connection in _connections)
-            if (connection.Way == way)
+            if (connection.Route == route)
                 connection.Break();
     }
 
     public void Heal(QuorumNode from, QuorumNode to) => _cuts.TryRemove((from.Status.Self.PeerAddress, to.Status.Self.PeerAddress), out _);
 
-    private static string TextOf(Address address) => $"{address.Host}:{address.Port}";
+    private static string FormatAddress(Address address) => $"{address.Host}:{address.Port}";
 
     private sealed class TestTransport : InMemoryTransport
     {
@@ -46,19 +46,19 @@ internal sealed class TestNetwork
 
         public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
         {
-            await _network.Listening();
+            await _network.BeforeListen();
             return await base.Listen();
         }
 
         public override async Task<AssociationHandle> Associate(Address remoteAddress)
         {
-            var way = (TextOf(((ExtendedActorSystem)System).Provider.DefaultAddress), TextOf(remoteAddress));
-            if (_network._cuts.ContainsKey(way)) throw new InvalidAssociationException("the network is cut");
+            var route = (FormatAddress(((ExtendedActorSystem)System).Provider.DefaultAddress), FormatAddress(remoteAddress));
+            if (_network._cuts.ContainsKey(route)) throw new InvalidAssociationException("the network is cut");
             var connection = new Connection(await base.Associate(remoteAddress));
             _network._connections.Add(connection);
 
             // A concurrent Cut may have missed this connection.
-            if (_network._cuts.ContainsKey(way)) connection.Break();
+            if (_network._cuts.ContainsKey(route)) connection.Break();
             return connection;
         }
     }
@@ -70,7 +70,7 @@ internal sealed class TestNetwork
         public Connection(AssociationHandle inner)
             : base(inner.LocalAddress, inner.RemoteAddress) => (_inner, ReadHandlerSource) = (inner, inner.ReadHandlerSource);
 
-        public (string From, string To) Way => (TextOf(LocalAddress), TextOf(RemoteAddress));
+        public (string From, string To) Route => (FormatAddress(LocalAddress), FormatAddress(RemoteAddress));
 
         public void Break()
         {

@@ -27,7 +27,7 @@ internal static class BallotGenerators
 
     private static readonly Gen<string> Name = Gen.Elements(
         "a", "Knoten größer", "узел-7", "ノード", "نود", "🙂🙃",
-        new string('ノ', VotingOptions.NameLength), string.Concat(Enumerable.Repeat("🙂", 150)));
+        new string('ノ', VotingOptions.MaxNameLength), string.Concat(Enumerable.Repeat("🙂", 150)));
 
     public static Gen<VotingMember> Member =>
         from id in Raw
@@ -38,7 +38,7 @@ internal static class BallotGenerators
         select new VotingMember(new MemberId(Math.Max(1, id)), name, host, port, Math.Max(1, birth));
 
     public static Gen<Ballot> Any { get; } = Gen.OneOf(
-        Told(from n in Number.ListOf(8) from since in Number from epoch in Epoch from ids in Raw.ListOf(4)
+        Wrap(from n in Number.ListOf(8) from since in Number from epoch in Epoch from ids in Raw.ListOf(4)
              from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
              from metric in Gen.Elements(Enum.GetValues<VotingMetric>())
              from participation in Gen.Elements(Enum.GetValues<Participation>())
@@ -46,7 +46,7 @@ internal static class BallotGenerators
                  Header.From, Header.To, n[0], new TimeSpan(n[1]), new TimeSpan(n[2]), epoch,
                  new MemberId(ids[0]), claimState, new RosterStamp(n[3], n[4]),
                  new MemberId(ids[1]), metric, n[5], new FormationId(n[6], ids[2]), since, participation, ids[3])),
-        Told(from n in Number.ListOf(4) from epoch in Epoch from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
+        Wrap(from n in Number.ListOf(4) from epoch in Epoch from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
              from members in Member.ListOf()
              from before in Raw.ListOf()
              let ordered = members.DistinctBy(m => m.Id).OrderBy(m => m.Id)
@@ -55,15 +55,15 @@ internal static class BallotGenerators
              select new RosterUpdate(
                  Header.From, Header.To, n[0], new TimeSpan(n[1]), epoch, claimState,
                  new Roster(new RosterStamp(n[2], n[3]), ordered, former))),
-        Told(from members in Member.ListOf() select new ContactList(Header.From, Header.To, [.. members])),
-        Told(from epoch in Epoch from was in Flag from counter in Number select new Goodbye(Header.From, Header.To, epoch, was, counter)),
+        Wrap(from members in Member.ListOf() select new ContactList(Header.From, Header.To, [.. members])),
+        Wrap(from epoch in Epoch from was in Flag from counter in Number select new Goodbye(Header.From, Header.To, epoch, was, counter)),
         Gen.Constant(new Ballot(new GoodbyeAcknowledged(Header.From, Header.To))),
-        Told(from epoch in Epoch from why in Gen.Elements(Enum.GetValues<RefusalReason>()) from holder in Member from has in Flag
+        Wrap(from epoch in Epoch from why in Gen.Elements(Enum.GetValues<RefusalReason>()) from holder in Member from has in Flag
              select new Refusal(Header.From, Header.To, why, has ? holder : null, epoch)));
 
     private static Gen<VotingEpoch> Epoch =>
         from founded in Number from salt in Raw from counter in Number select new VotingEpoch(new FormationId(founded, salt), counter);
 
-    private static Gen<Ballot> Told<T>(Gen<T> messages)
+    private static Gen<Ballot> Wrap<T>(Gen<T> messages)
         where T : VotingMessage => messages.Select(message => new Ballot(message));
 }

@@ -25,9 +25,9 @@ internal sealed class Certificates : IDisposable
     {
         var pfx = Path.Combine(_directory.FullName, $"{Guid.NewGuid():N}.pfx");
         var crt = Path.ChangeExtension(pfx, ".crt");
-        var shown = new X509Certificate2Collection(certificate);
-        if (signer is not null) shown.Insert(0, X509CertificateLoader.LoadCertificate(signer.RawData));
-        File.WriteAllBytes(pfx, shown.Export(X509ContentType.Pfx, "secret")!);
+        var chain = new X509Certificate2Collection(certificate);
+        if (signer is not null) chain.Insert(0, X509CertificateLoader.LoadCertificate(signer.RawData));
+        File.WriteAllBytes(pfx, chain.Export(X509ContentType.Pfx, "secret")!);
         File.WriteAllText(crt, authority.ExportCertificatePem());
         return $$"""
             akka.remote.socket.tls {

@@ -24,18 +24,18 @@ public class MessageEncodingTests
 
     [Fact]
     public void Every_message_is_the_same_after_encoding_and_decoding() =>
-        Check.One(Runs, Prop.ForAll(Every.ToArbitrary(), message => MessageText.Of(RoundTrip(message)) == MessageText.Of(message)));
+        Check.One(Runs, Prop.ForAll(Every.ToArbitrary(), message => MessageText.Format(RoundTrip(message)) == MessageText.Format(message)));
 
     [Fact]
     public void The_generators_produce_every_kind_of_message()
     {
-        var drawn = Every.Sample(4000).Select(KindOf).ToHashSet();
+        var generated = Every.Sample(4000).Select(GetKind).ToHashSet();
         var kinds = new[] { typeof(PeerMessage), typeof(RaftMessage), typeof(VotingMessage) }
             .SelectMany(root => root.Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsSubclassOf(root)))
             .Where(type => type != typeof(Consensus) && type != typeof(Ballot));
-        drawn.ShouldBe(kinds, ignoreOrder: true);
+        generated.ShouldBe(kinds, ignoreOrder: true);
 
-        static Type KindOf(PeerMessage message) =>
+        static Type GetKind(PeerMessage message) =>
             (message as Consensus)?.Message.GetType() ?? (message as Ballot)?.Message.GetType() ?? message.GetType();
     }
 
@@ -60,20 +60,20 @@ public class MessageEncodingTests
     [Fact]
     public void The_encoding_does_not_change()
     {
-        Golden(new Consensus(new Heartbeat(0, Header.From, Header.To, 3, Header.Incarnation, 9, 300) { Session = 1, Founding = 2 }))
+        Encode(new Consensus(new Heartbeat(0, Header.From, Header.To, 3, Header.Incarnation, 9, 300) { Session = 1, Founding = 2 }))
             .ShouldBe("HB 1003180920AC022801310200000000000000");
-        Golden(new Consensus(new AppendEntries(
+        Encode(new Consensus(new AppendEntries(
             0, Header.From, Header.To, 3, Header.Incarnation, 4, 2, [new Entry(5, 3, EntryKind.Command, new byte[] { 0xAB })], 4)))
             .ShouldBe("AE 1003180420022804320908051003180122" + "01AB");
-        Golden(new Forward(7, RequestKind.Query, new byte[] { 1, 2 }, TimeSpan.FromTicks(5))).ShouldBe("FW 080710011A0201022005");
-        Golden(new ForwardReply(7, null, QuorumError.Refused, "no")).ShouldBe("FR 0807181322026E6F");
-        Golden(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))
+        Encode(new Forward(7, RequestKind.Query, new byte[] { 1, 2 }, TimeSpan.FromTicks(5))).ShouldBe("FW 080710011A0201022005");
+        Encode(new ForwardReply(7, null, QuorumError.Refused, "no")).ShouldBe("FR 0807181322026E6F");
+        Encode(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))
             .ShouldBe("BA 2A110801110200000000000000180320012804");
         Convert.ToHexString(MessageEncoding.EncodeHeader(Header)).ShouldBe(
             "2F0802" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000");
 
-        static string Golden(PeerMessage message) =>
-            $"{MessageEncoding.KindOf(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";
+        static string Encode(PeerMessage message) =>
+            $"{MessageEncoding.GetManifest(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public class MessageEncodingTests
             from at in Gen.Choose(0, Math.Min(bytes.Length, 60) - 1)
             from value in Gen.Choose(0, 255)
             from length in Gen.Elements(bytes.Length, bytes.Length / 2, bytes.Length - 1)
-            select (MessageEncoding.KindOf(message), bytes.Select((b, i) => i == at ? (byte)value : b).Take(length).ToArray());
+            select (MessageEncoding.GetManifest(message), bytes.Select((b, i) => i == at ? (byte)value : b).Take(length).ToArray());
         Check.One(Runs, Prop.ForAll(damaged.ToArbitrary(), pair => DecodesOrRefuses(pair.Item1, pair.Item2)));
     }
 
@@ -165,17 +165,17 @@ public class MessageEncodingTests
     [Trait("Row", "CO-2")]
     public void Invalid_processor_names_are_refused()
     {
-        Refused("PT", Told("with space")).ShouldContain("not the name of a processor");
-        Refused("PT", Told("")).ShouldContain("not the name");
-        Refused("PT", Told("ümlaut")).ShouldContain("not the name");
-        Refused("PT", Told(new string('x', ProcessFields.NameLimit + 1))).ShouldContain("65 characters");
-        Refused("PT", Told("a", "a")).ShouldContain("'a' is listed after 'a'");
-        Refused("PT", Told("a", "B")).ShouldContain("'B' is listed after 'a'");
-        string[] most = [.. Enumerable.Range(0, ProcessorSet.CountLimit).Select(i => $"p{i:D3}")];
-        Refused("PT", Told([.. most, "q"])).ShouldContain("more than 256");
-        ((ProcessorsReply)Decode("PT", Told(most).ToByteArray())).Names.ShouldBe(most);
+        Refused("PT", Reply("with space")).ShouldContain("not the name of a processor");
+        Refused("PT", Reply("")).ShouldContain("not the name");
+        Refused("PT", Reply("ümlaut")).ShouldContain("not the name");
+        Refused("PT", Reply(new string('x', ProcessFields.MaxNameLength + 1))).ShouldContain("65 characters");
+        Refused("PT", Reply("a", "a")).ShouldContain("'a' is listed after 'a'");
+        Refused("PT", Reply("a", "B")).ShouldContain("'B' is listed after 'a'");
+        string[] maxNames = [.. Enumerable.Range(0, ProcessorSet.MaxCount).Select(i => $"p{i:D3}")];
+        Refused("PT", Reply([.. maxNames, "q"])).ShouldContain("more than 256");
+        ((ProcessorsReply)Decode("PT", Reply(maxNames).ToByteArray())).Names.ShouldBe(maxNames);
 
-        static Wire.ProcessorsReply Told(params string[] names) => new() { Number = 1, Names = { names } };
+        static Wire.ProcessorsReply Reply(params string[] names) => new() { Number = 1, Names = { names } };
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public class MessageEncodingTests
         MessageEncoding.Fits(
             new ProcessorsReply(
                 (long)MessageEncoding.NumberLimit - 1,
-                [.. Enumerable.Range(0, ProcessorSet.CountLimit).Select(i => $"{i:D3}".PadRight(ProcessFields.NameLimit, 'x'))]),
+                [.. Enumerable.Range(0, ProcessorSet.MaxCount).Select(i => $"{i:D3}".PadRight(ProcessFields.MaxNameLength, 'x'))]),
             64 << 10).ShouldBeTrue();
 
     [Fact]
@@ -214,7 +214,7 @@ public class MessageEncodingTests
     }
 
     private static PeerMessage RoundTrip(PeerMessage message) =>
-        Decode(MessageEncoding.KindOf(message), MessageEncoding.Encode([], message));
+        Decode(MessageEncoding.GetManifest(message), MessageEncoding.Encode([], message));
 
     private static PeerMessage Decode(string kind, byte[] bytes) => MessageEncoding.Decode(kind, Header, bytes);
 

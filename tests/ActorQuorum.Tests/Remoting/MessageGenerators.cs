@@ -77,7 +77,7 @@ internal static class MessageGenerators
         from number in Number from summary in Summaries select (PeerMessage)new SummaryReply(number, summary));
 
     private static Gen<NodeSummary> Summaries =>
-        from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.VersionLimit))
+        from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.MaxVersionLength))
         from role in Gen.Elements(Enum.GetValues<Role>())
         from term in Number from leader in Founding from canVote in Flag from commit in Number from uptime in Gen.Choose(0, int.MaxValue)
         from free in Gen.Elements<long?>(null, 0, 1L << 40) from size in Number from elections in Elections.ListOf()
@@ -113,7 +113,7 @@ internal static class MessageGenerators
         select new ForwardReply(id, null, null, detail, Math.Max(1, index)));
 
     private static Gen<ImmutableArray<string>> Names =>
-        from names in Gen.Elements("a", "transfer.v2", "Z_1", "-", "9", new string('x', ProcessFields.NameLimit)).ListOf()
+        from names in Gen.Elements("a", "transfer.v2", "Z_1", "-", "9", new string('x', ProcessFields.MaxNameLength)).ListOf()
         select names.Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
 
     private static Gen<(int Group, long Term)> Head => from g in Group from t in Number select (g, t);

@@ -8,7 +8,7 @@ namespace ActorQuorum.Tests.Remoting;
 /// <summary>Formats messages with all their contents for comparison, because records compare memory and arrays by reference.</summary>
 internal static class MessageText
 {
-    public static string Of(PeerMessage message) => message switch
+    public static string Format(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries m } =>
             $"{m with { Entries = [] }} "
@@ -19,27 +19,27 @@ internal static class MessageText
             $"{m with { Result = r with { Payload = default } }} {r.Error is null} {m.Detail is null} "
             + $"{Convert.ToHexString(r.Payload.Span)}",
         ForwardReply m => $"{m} {m.Detail is null}",
-        RequestBatch m => string.Join('\n', [.. m.Forwards.Select(Of), "", .. m.Replies.Select(Of)]),
+        RequestBatch m => string.Join('\n', [.. m.Forwards.Select(Format), "", .. m.Replies.Select(Format)]),
         SnapshotChunk m => $"{m with { Bytes = default }} {Convert.ToHexString(m.Bytes.Span)}",
         SnapshotProgress m => $"{m} {m.Detail is null}",
         ProcessorsReply m => $"{m with { Names = [] }} {string.Join(' ', m.Names)}",
         SummaryReply(var number, var s) =>
             $"{number} {s with { WriteDurations = [], FlushDurations = [], Elections = [] }} {string.Join(' ', s.WriteDurations)} "
             + $"{string.Join(' ', s.FlushDurations)} {string.Join(' ', s.Elections)}",
-        Ballot(var voting) => Of(voting),
+        Ballot(var voting) => Format(voting),
         _ => message.ToString(),
     };
 
-    private static string Of(VotingMessage message) => message switch
+    private static string Format(VotingMessage message) => message switch
     {
         RosterUpdate m =>
             $"{m with { Roster = Roster.Empty }} {m.Roster.Stamp} "
-            + $"{string.Join(' ', m.Roster.Members.Select(e => $"{Of(e.Member)} {e.Since}"))} "
+            + $"{string.Join(' ', m.Roster.Members.Select(e => $"{Format(e.Member)} {e.Since}"))} "
             + string.Join(' ', m.Roster.Before),
-        ContactList m => $"{m with { Contacts = [] }} {string.Join(' ', m.Contacts.Select(Of))}",
-        Refusal m => $"{m with { Holder = null }} {(m.Holder is { } holder ? Of(holder) : "nobody")}",
+        ContactList m => $"{m with { Contacts = [] }} {string.Join(' ', m.Contacts.Select(Format))}",
+        Refusal m => $"{m with { Holder = null }} {(m.Holder is { } holder ? Format(holder) : "nobody")}",
         var other => other.ToString(),
     };
 
-    private static string Of(VotingMember m) => $"{m.Id} {m.Name} {m.Host} {m.Port} {m.BirthMs}";
+    private static string Format(VotingMember m) => $"{m.Id} {m.Name} {m.Host} {m.Port} {m.BirthMs}";
 }

@@ -23,7 +23,7 @@ public sealed class MutualTlsTests : IDisposable
         using var authority = Certificates.Authority("ours");
         var (one, two) = (systems.Create(_certificates.Settings(authority)), systems.Create(_certificates.Settings(authority)));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class MutualTlsTests : IDisposable
         var one = systems.Create(_certificates.Settings(root, signer: first));
         var two = systems.Create(_certificates.Settings(root, signer: second));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     [Fact]
@@ -46,8 +46,8 @@ public sealed class MutualTlsTests : IDisposable
         using var ours = Certificates.Authority("ours");
         using var theirs = Certificates.Authority("theirs");
         var (one, two) = (systems.Create(_certificates.Settings(ours)), systems.Create(_certificates.Settings(ours)));
-        await TurnedAwayAsync(systems, systems.Create(_certificates.Settings(theirs)), two);
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        await ShouldRejectPeerAsync(systems, systems.Create(_certificates.Settings(theirs)), two);
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class MutualTlsTests : IDisposable
         using var authority = DevelopmentAuthority.Create("ours", from, until);
         using var user = authority.IssueForUser("alice", from, until);
         var member = systems.Create(_certificates.Settings(authority.Certificate));
-        await TurnedAwayAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, user)), member);
+        await ShouldRejectPeerAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, user)), member);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class MutualTlsTests : IDisposable
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
         var caller = systems.Create(_certificates.Settings(authority));
-        await TurnedAwayAsync(systems, caller, systems.Create(_certificates.Settings(authority, "127.0.0.9")));
+        await ShouldRejectPeerAsync(systems, caller, systems.Create(_certificates.Settings(authority, "127.0.0.9")));
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class MutualTlsTests : IDisposable
         using var valid = authority.IssueForNode("n1", ["127.0.0.1"], from, until);
         using var expired = authority.IssueForNode("n2", ["127.0.0.1"], from, from.AddDays(1));
         var member = systems.Create(_certificates.Settings(authority.Certificate, valid));
-        await TurnedAwayAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, expired)), member);
+        await ShouldRejectPeerAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, expired)), member);
         await Eventually.ShouldBeAsync(
             () => systems.Loggers.Has("its certificate has expired or is not valid yet"), "the reason is logged");
     }
@@ -92,21 +92,21 @@ public sealed class MutualTlsTests : IDisposable
         using var next = Certificates.Authority("next");
         var settings = _certificates.Settings(former);
         var (one, two) = (systems.Create(settings), systems.Create(_certificates.Settings(next)));
-        await TurnedAwayAsync(systems, one, two);
+        await ShouldRejectPeerAsync(systems, one, two);
 
-        var (old, renewed) = (FilesOf(settings), FilesOf(_certificates.Settings(next)));
+        var (old, renewed) = (GetFiles(settings), GetFiles(_certificates.Settings(next)));
         for (var i = 0; i < old.Length; i++) File.Copy(renewed[i], old[i], overwrite: true);
-        var isHeard = false;
-        Start(two, "listener", (_, _) => isHeard = true);
+        var isReceived = false;
+        Start(two, "listener", (_, _) => isReceived = true);
         await Eventually.ShouldBeAsync(
             () =>
             {
-                From(one, two, "listener").Tell("hello");
-                return Volatile.Read(ref isHeard);
+                ResolveRemote(one, two, "listener").Tell("hello");
+                return Volatile.Read(ref isReceived);
             },
             "the new certificate is used");
 
-        static string[] FilesOf(string settings) => [.. settings.Split('"').Where(Path.IsPathRooted)];
+        static string[] GetFiles(string settings) => [.. settings.Split('"').Where(Path.IsPathRooted)];
     }
 
     /// <summary>Cluster and member ids are not secret, because every client receives them.</summary>
@@ -120,15 +120,15 @@ public sealed class MutualTlsTests : IDisposable
         using var theirs = Certificates.Authority("theirs");
         var member = new TestMember(
             systems, 1, change: options => options with { AcceptsUnknownPeers = () => true }, akka: _certificates.Settings(ours));
-        var stranger = new TestMember(systems, 2, akka: hasCertificate ? _certificates.Settings(theirs) : "");
-        stranger.Peers.Connect(member.Id, member.Address);
-        stranger.Peers.Send(stranger.Heartbeat(member)).ShouldBeTrue();
+        var unknownPeer = new TestMember(systems, 2, akka: hasCertificate ? _certificates.Settings(theirs) : "");
+        unknownPeer.Peers.Connect(member.Id, member.Address);
+        unknownPeer.Peers.Send(unknownPeer.Heartbeat(member)).ShouldBeTrue();
         await Eventually.ShouldBeAsync(
             () => systems.Loggers.Has("Closed a connection from 127.0.0.1") || systems.Loggers.Has("the TLS handshake failed"),
             "the unknown peer is refused");
-        member.Heard.ShouldBeEmpty();
+        member.Messages.ShouldBeEmpty();
         member.Refused.ShouldBe(0);
-        member.Peers.Send(member.Heartbeat(stranger)).ShouldBeFalse();
+        member.Peers.Send(member.Heartbeat(unknownPeer)).ShouldBeFalse();
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class MutualTlsTests : IDisposable
     {
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
-        await RefusedAsync(systems.Create(_certificates.Settings(authority)));
+        await ShouldRejectClientAsync(systems.Create(_certificates.Settings(authority)));
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "the refusal is logged");
     }
 
@@ -151,7 +151,7 @@ public sealed class MutualTlsTests : IDisposable
         for (var days = 1; days <= 4; days++)
         {
             using var expired = authority.IssueForNode("n2", ["127.0.0.1"], from, from.AddDays(days));
-            await RefusedAsync(member, expired);
+            await ShouldRejectClientAsync(member, expired);
         }
 
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has("Closed a connection from 127.0.0.1"), "the refusal is logged");
@@ -173,10 +173,10 @@ public sealed class MutualTlsTests : IDisposable
     }
 
     /// <summary>Connects without Akka, and waits until the member closes the connection.</summary>
-    private static async Task RefusedAsync(ActorSystem member, X509Certificate2? certificate = null)
+    private static async Task ShouldRejectClientAsync(ActorSystem member, X509Certificate2? certificate = null)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(EndPointOf(member));
+        await client.ConnectAsync(GetEndPoint(member));
 #pragma warning disable CA5359 // This test checks only the client certificate.
         await using var stream = new SslStream(client.GetStream(), false, (_, _, _, _) => true);
 #pragma warning restore CA5359
@@ -194,18 +194,18 @@ public sealed class MutualTlsTests : IDisposable
         });
     }
 
-    private static async Task TurnedAwayAsync(NodeSystems systems, ActorSystem caller, ActorSystem called)
+    private static async Task ShouldRejectPeerAsync(NodeSystems systems, ActorSystem caller, ActorSystem receiver)
     {
-        var heard = false;
-        Start(called, "echo", (message, sender) =>
+        var isReceived = false;
+        Start(receiver, "echo", (message, sender) =>
         {
-            heard |= message is "from a stranger";
+            isReceived |= message is "from a stranger";
             sender.Tell(message);
         });
-        From(caller, called, "echo").Tell("from a stranger");
-        var port = ((IPEndPoint)EndPointOf(called)).Port;
+        ResolveRemote(caller, receiver, "echo").Tell("from a stranger");
+        var port = ((IPEndPoint)GetEndPoint(receiver)).Port;
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has($"Cannot connect to 127.0.0.1:{port}: the TLS handshake failed")
             || systems.Loggers.Has("Closed a connection from 127.0.0.1"), string.Join('\n', systems.Loggers.Lines));
-        heard.ShouldBeFalse();
+        isReceived.ShouldBeFalse();
     }
 }

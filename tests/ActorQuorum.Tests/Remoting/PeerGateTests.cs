@@ -26,15 +26,15 @@ public class PeerGateTests
     [Fact]
     public void Each_failed_check_mentions_the_setting_to_compare()
     {
-        Refused(Good with { ProtocolVersion = 1 }, PeerRefusal.ProtocolVersion)
+        Refused(Good with { ProtocolVersion = 1 }, RefusalKind.ProtocolVersion)
             .ShouldContain("n2 at 10.0.0.2:7102 uses version 1. Run the same release");
-        Refused(Good with { ClusterId = 0xD }, PeerRefusal.Cluster).ShouldContain("Compare cluster.id");
-        Refused(Good with { To = new MemberId(9) }, PeerRefusal.WrongReceiver)
+        Refused(Good with { ClusterId = 0xD }, RefusalKind.Cluster).ShouldContain("Compare cluster.id");
+        Refused(Good with { To = new MemberId(9) }, RefusalKind.WrongReceiver)
             .ShouldContain("not member 9. Compare the members' peer addresses");
-        Refused(Good with { From = new MemberId(1) }, PeerRefusal.SameMember).ShouldContain("compare node.name");
-        Refused(Good with { Incarnation = 0 }, PeerRefusal.Malformed).ShouldContain("no incarnation");
+        Refused(Good with { From = new MemberId(1) }, RefusalKind.SameMember).ShouldContain("compare node.name");
+        Refused(Good with { Incarnation = 0 }, RefusalKind.Malformed).ShouldContain("no incarnation");
 
-        static string Refused(MessageHeader header, PeerRefusal reason) => Validate(Self, header, reason, isKnown: true);
+        static string Refused(MessageHeader header, RefusalKind reason) => Validate(Self, header, reason, isKnown: true);
     }
 
     [Fact]
@@ -42,8 +42,8 @@ public class PeerGateTests
     {
         var isAllowed = false;
         var self = Self with { AcceptsUnknownPeers = () => isAllowed };
-        Validate(Self, Good, PeerRefusal.NotAMember).ShouldContain("compare cluster.members");
-        Validate(self, Good, PeerRefusal.NotAMember);
+        Validate(Self, Good, RefusalKind.NotAMember).ShouldContain("compare cluster.members");
+        Validate(self, Good, RefusalKind.NotAMember);
         isAllowed = true;
         PeerGate.Validate(self, Good, isKnown: false).ShouldBeNull();
     }
@@ -52,12 +52,12 @@ public class PeerGateTests
     public void An_unknown_node_must_send_its_address()
     {
         var self = Self with { AcceptsUnknownPeers = () => true };
-        Validate(self, Good with { Contact = null }, PeerRefusal.NoContact);
-        Validate(self, Good with { Contact = Good.Contact! with { Host = "a host" } }, PeerRefusal.Malformed)
+        Validate(self, Good with { Contact = null }, RefusalKind.NoContact);
+        Validate(self, Good with { Contact = Good.Contact! with { Host = "a host" } }, RefusalKind.Malformed)
             .ShouldContain("address is invalid");
-        Validate(self, Good with { Contact = Good.Contact! with { Host = "" } }, PeerRefusal.Malformed);
-        Validate(self, Good with { Contact = Good.Contact! with { Port = 70_000 } }, PeerRefusal.Malformed);
-        Validate(self, Good with { From = MemberId.None }, PeerRefusal.NotAMember);
+        Validate(self, Good with { Contact = Good.Contact! with { Host = "" } }, RefusalKind.Malformed);
+        Validate(self, Good with { Contact = Good.Contact! with { Port = 70_000 } }, RefusalKind.Malformed);
+        Validate(self, Good with { From = MemberId.None }, RefusalKind.NotAMember);
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public class PeerGateTests
     public void In_the_constant_election_an_unknown_node_also_sends_its_start_time()
     {
         var self = Self with { AcceptsUnknownPeers = () => true, Contact = Self.Contact with { BirthMs = 5 } };
-        Validate(self, Good, PeerRefusal.Malformed);
+        Validate(self, Good, RefusalKind.Malformed);
         PeerGate.Validate(self, Good with { Contact = Good.Contact! with { BirthMs = 6 } }, isKnown: false).ShouldBeNull();
     }
 
@@ -73,10 +73,10 @@ public class PeerGateTests
     public void A_name_from_another_node_cannot_forge_a_log_line() =>
         Validate(
                 Self, Good with { ClusterId = 1, Contact = Good.Contact! with { Name = "a\nb" + new string('x', 1000) } },
-                PeerRefusal.Cluster)
+                RefusalKind.Cluster)
             .ShouldSatisfyAllConditions(text => text.ShouldContain("a?bx"), text => text.Length.ShouldBeLessThan(800));
 
-    private static string Validate(PeerOptions self, MessageHeader header, PeerRefusal reason, bool isKnown = false)
+    private static string Validate(PeerOptions self, MessageHeader header, RefusalKind reason, bool isKnown = false)
     {
         var rejection = PeerGate.Validate(self, header, isKnown).ShouldNotBeNull();
         rejection.Reason.ShouldBe(reason);

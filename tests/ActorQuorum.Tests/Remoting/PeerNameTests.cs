@@ -22,8 +22,8 @@ public sealed class PeerNameTests
     {
         PeerContact.ValidateName(name)!.ShouldContain("invisible");
         PeerContact.Validate(new VotingMember(new(1), name, "", 8080, 1)).ShouldNotBeNull();
-        PeerGate.Shown(name).ShouldContain('?');
-        PeerContact.ValidateName(PeerGate.Shown(name)).ShouldBeNull();
+        PeerGate.Sanitize(name).ShouldContain('?');
+        PeerContact.ValidateName(PeerGate.Sanitize(name)).ShouldBeNull();
     }
 
     [Theory]
@@ -34,6 +34,6 @@ public sealed class PeerNameTests
     public void A_name_in_any_script_is_accepted_and_shown_unchanged(string name)
     {
         PeerContact.ValidateName(name).ShouldBeNull();
-        PeerGate.Shown(name).ShouldBe(name);
+        PeerGate.Sanitize(name).ShouldBe(name);
     }
 }

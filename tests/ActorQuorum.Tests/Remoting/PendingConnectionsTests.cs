@@ -11,10 +11,10 @@ public sealed class PendingConnectionsTests
     [InlineData("10.0.0.1", "10.0.0.9", "10.0.0.9")]
     [InlineData("10.0.0.1", "::ffff:10.0.0.9", "10.0.0.9")]
     [InlineData("fe80::1", "2001:db8::1", "2001:db8::2")]
-    public void A_host_with_many_connections_evicts_only_its_own(string member, string stranger, string sameStranger)
+    public void A_host_with_many_connections_evicts_only_its_own(string member, string flooder, string sameFlooder)
     {
         using var first = Open(member);
-        var others = Enumerable.Range(0, 100).Select(i => Open(i % 2 == 0 ? stranger : sameStranger)).ToList();
+        var others = Enumerable.Range(0, 100).Select(i => Open(i % 2 == 0 ? flooder : sameFlooder)).ToList();
         first.IsCancellationRequested.ShouldBeFalse();
         others.Select(other => other.IsCancellationRequested).ShouldBe([.. Enumerable.Repeat(true, 97), false, false, false]);
         others.ForEach(other => other.Dispose());
@@ -23,15 +23,15 @@ public sealed class PendingConnectionsTests
     [Fact]
     public void Connections_that_have_ended_do_not_count()
     {
-        using var greeting = new CancellationTokenSource();
-        for (var i = 0; i < 10; i++) _pending.Remove(_pending.Add(IPAddress.Loopback, greeting));
-        greeting.IsCancellationRequested.ShouldBeFalse();
+        using var handshake = new CancellationTokenSource();
+        for (var i = 0; i < 10; i++) _pending.Remove(_pending.Add(IPAddress.Loopback, handshake));
+        handshake.IsCancellationRequested.ShouldBeFalse();
     }
 
     private CancellationTokenSource Open(string from)
     {
-        var greeting = new CancellationTokenSource();
-        _pending.Add(IPAddress.Parse(from), greeting);
-        return greeting;
+        var handshake = new CancellationTokenSource();
+        _pending.Add(IPAddress.Parse(from), handshake);
+        return handshake;
     }
 }

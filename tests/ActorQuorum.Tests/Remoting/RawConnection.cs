@@ -24,7 +24,7 @@ internal sealed class RawConnection : IDisposable
     public async Task SendAsync(byte[] bytes) => await _client.GetStream().WriteAsync(bytes);
 
     /// <summary>Sends the handshake that Akka uses to open a connection.</summary>
-    public Task GreetAsync(string host)
+    public Task SendHandshakeAsync(string host)
     {
         var address = Message(output =>
         {
@@ -52,7 +52,7 @@ internal sealed class RawConnection : IDisposable
     public async Task ReadAnswerAsync() => (await _client.GetStream().ReadAsync(new byte[1024]).AsTask().InTime()).ShouldBeGreaterThan(0);
 
     /// <summary>Waits until the other side closes the connection.</summary>
-    public async Task WaitForEndAsync()
+    public async Task WaitForCloseAsync()
     {
         var buffer = new byte[1024];
         try

@@ -16,16 +16,16 @@ public sealed class RemotePeersTests : IAsyncDisposable
     public async Task Each_message_reaches_the_right_actor()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         var heartbeat = one.Heartbeat(two);
         one.Peers.Send(heartbeat).ShouldBeTrue();
         one.Peers.Send(two.Id, new SnapshotOffer(1, 1, 1, 1, 1)).ShouldBeTrue();
         one.Peers.Send(two.Id, new ProcessorsRequest(7)).ShouldBeTrue();
-        await two.HearsAsync(m => m is Received(var raft) && raft == heartbeat, "the heartbeat arrives");
-        await two.HearsAsync(m => m is FromPeer(var from, SnapshotOffer) && from == one.Id, "the offer arrives");
-        await two.HearsAsync(m => m is FromPeer(var from, ProcessorsRequest(7)) && from == one.Id, "the request arrives");
+        await two.ShouldReceiveAsync(m => m is Received(var raft) && raft == heartbeat, "the heartbeat arrives");
+        await two.ShouldReceiveAsync(m => m is FromPeer(var from, SnapshotOffer) && from == one.Id, "the offer arrives");
+        await two.ShouldReceiveAsync(m => m is FromPeer(var from, ProcessorsRequest(7)) && from == one.Id, "the request arrives");
         (one.Refused, two.Refused).ShouldBe((0, 0));
-        two.Heard.OfType<IFromWire>().Select(m => m.SizeBytes > 0).ShouldBe([true, true, true]);
+        two.Messages.OfType<IFromWire>().Select(m => m.SizeBytes > 0).ShouldBe([true, true, true]);
         one.Infos.ShouldHaveSingleItem().ShouldContain($"Connected to member n2 at 127.0.0.1:{two.Port}");
     }
 
@@ -33,17 +33,17 @@ public sealed class RemotePeersTests : IAsyncDisposable
     public async Task Members_reconnect_after_a_lost_connection()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2, FreePort.Tcp()));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         await two.StopAsync();
-        await one.HearsAsync(m => m is PeerLost(var peer) && peer == two.Id, "the loss is reported");
+        await one.ShouldReceiveAsync(m => m is PeerLost(var peer) && peer == two.Id, "the loss is reported");
         one.Peers.Send(two.Id, new Forward(1, RequestKind.Command, default, TimeSpan.Zero)).ShouldBeFalse();
         one.Warnings.ShouldHaveSingleItem().ShouldContain("The connection to member n2");
 
-        var again = new TestMember(_systems, 2, two.Port);
-        again.Peers.Connect(one.Id, one.Address);
-        await Eventually.ShouldBeAsync(() => one.IsConnectedTo(again) && again.IsConnectedTo(one), "the members are connected again");
-        one.Peers.Send(again.Id, new Forward(1, RequestKind.Command, default, TimeSpan.Zero)).ShouldBeTrue();
-        await again.HearsAsync(m => m is FromPeer(_, Forward), "the request arrives");
+        var restarted = new TestMember(_systems, 2, two.Port);
+        restarted.Peers.Connect(one.Id, one.Address);
+        await Eventually.ShouldBeAsync(() => one.IsConnectedTo(restarted) && restarted.IsConnectedTo(one), "the members are connected again");
+        one.Peers.Send(restarted.Id, new Forward(1, RequestKind.Command, default, TimeSpan.Zero)).ShouldBeTrue();
+        await restarted.ShouldReceiveAsync(m => m is FromPeer(_, Forward), "the request arrives");
         one.Warnings.Count.ShouldBe(1);
         one.Infos.Count.ShouldBe(2);
         two.Warnings.ShouldBeEmpty();
@@ -56,11 +56,11 @@ public sealed class RemotePeersTests : IAsyncDisposable
         var request = new Forward(1, RequestKind.Command, default, TimeSpan.Zero);
         one.Peers.Send(two.Id, request).ShouldBeFalse();
         one.Peers.Send(one.Heartbeat(two)).ShouldBeFalse();
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         one.Peers.Send(two.Id, request).ShouldBeTrue();
         one.Peers.Disconnect(two.Id);
         one.Peers.Send(two.Id, request).ShouldBeFalse();
-        await one.HearsAsync(m => m is PeerLost, "the disconnected member is reported as lost");
+        await one.ShouldReceiveAsync(m => m is PeerLost, "the disconnected member is reported as lost");
         one.Warnings.ShouldBeEmpty();
     }
 
@@ -68,9 +68,9 @@ public sealed class RemotePeersTests : IAsyncDisposable
     public async Task A_message_over_the_frame_size_is_not_sent()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         one.Peers.Send(two.Id, new Forward(1, RequestKind.Command, new byte[(1 << 20) - 20], TimeSpan.Zero)).ShouldBeTrue();
-        await two.HearsAsync(m => m is FromPeer(_, Forward), "the largest message arrives");
+        await two.ShouldReceiveAsync(m => m is FromPeer(_, Forward), "the largest message arrives");
         one.Peers.Send(two.Id, new Forward(2, RequestKind.Command, new byte[1 << 20], TimeSpan.Zero)).ShouldBeFalse();
         one.Warnings.ShouldHaveSingleItem().ShouldContain("A Forward to member n2 was not sent");
     }
@@ -85,7 +85,7 @@ public sealed class RemotePeersTests : IAsyncDisposable
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
         await Eventually.ShouldBeAsync(() => one.Refused > 0, "the heartbeat is refused");
         one.Warnings[0].ShouldContain("n2 at 127.0.0.1");
-        one.Heard.ShouldAllBe(m => m == RefusedMessage.Instance);
+        one.Messages.ShouldAllBe(m => m == RefusedMessage.Instance);
     }
 
     [Fact]
@@ -95,12 +95,12 @@ public sealed class RemotePeersTests : IAsyncDisposable
         var two = new TestMember(_systems, 2);
         two.Peers.Connect(one.Id, one.Address);
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
-        await one.HearsAsync(
+        await one.ShouldReceiveAsync(
             m => m is UnknownPeerConnected(var peer, var address) && peer == two.Id && address == two.Address,
             "the unknown node is reported");
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
-        await two.HearsAsync(m => m is Received(Heartbeat), "the answer arrives");
-        one.Heard.Count(m => m is UnknownPeerConnected).ShouldBe(1);
+        await two.ShouldReceiveAsync(m => m is Received(Heartbeat), "the answer arrives");
+        one.Messages.Count(m => m is UnknownPeerConnected).ShouldBe(1);
     }
 
     /// <summary>An unknown node may never come back, so dialing it could go on forever.</summary>
@@ -111,11 +111,11 @@ public sealed class RemotePeersTests : IAsyncDisposable
         var (unknown, third, fourth) = (new TestMember(_systems, 2), new TestMember(_systems, 3), new TestMember(_systems, 4));
         unknown.Peers.Connect(one.Id, one.Address);
         unknown.Peers.Send(unknown.Heartbeat(one));
-        await one.HearsAsync(m => m is UnknownPeerConnected, "the unknown node is reported");
+        await one.ShouldReceiveAsync(m => m is UnknownPeerConnected, "the unknown node is reported");
 
         // Adding a member triggers a connection attempt to every disconnected member.
-        await one.MeetAsync(third);
-        await one.MeetAsync(fourth);
+        await one.ConnectAsync(third);
+        await one.ConnectAsync(fourth);
         one.IsConnectedTo(unknown).ShouldBeFalse();
         one.Peers.Connect(unknown.Id, unknown.Address);
         await Eventually.ShouldBeAsync(() => one.IsConnectedTo(unknown), "the node is dialed once it is a member");
@@ -125,30 +125,30 @@ public sealed class RemotePeersTests : IAsyncDisposable
     public async Task A_restarted_peer_is_reported_as_lost()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         two.Peers.Send(two.Heartbeat(one));
-        await one.HearsAsync(m => m is Received, "the heartbeat arrives");
-        one.Heard.ShouldNotContain(m => m is PeerLost);
+        await one.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
+        one.Messages.ShouldNotContain(m => m is PeerLost);
         one.Peers.Accept(new MessageHeader(0xC, two.Id, one.Id, 2, Process: 78)).ShouldBeTrue();
-        await one.HearsAsync(m => m is PeerLost(var peer) && peer == two.Id, "the former process is reported as lost");
+        await one.ShouldReceiveAsync(m => m is PeerLost(var peer) && peer == two.Id, "the former process is reported as lost");
     }
 
     /// <summary>By default, Akka.Remote accepts only messages addressed to the host name that the receiver is configured with.</summary>
     [Theory]
     [InlineData("localhost", "127.0.0.1")]
     [InlineData("127.0.0.1", "localhost")]
-    public async Task A_member_can_be_dialed_by_a_host_name_other_than_its_configured_one(string host, string dialled)
+    public async Task A_member_can_be_dialed_by_a_host_name_other_than_its_configured_one(string host, string dialedHost)
     {
-        var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2, host: host, dialled: dialled));
-        await one.MeetAsync(two);
+        var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2, host: host, dialedHost: dialedHost));
+        await one.ConnectAsync(two);
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
         one.Peers.Send(two.Id, new SnapshotOffer(1, 1, 1, 1, 1)).ShouldBeTrue();
         one.Peers.Send(two.Id, new ProcessorsRequest(7)).ShouldBeTrue();
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
-        await two.HearsAsync(m => m is Received(Heartbeat), "the heartbeat arrives");
-        await two.HearsAsync(m => m is FromPeer(_, SnapshotOffer), "the offer arrives");
-        await two.HearsAsync(m => m is FromPeer(_, ProcessorsRequest), "the request arrives");
-        await one.HearsAsync(m => m is Received(Heartbeat), "the answer arrives");
+        await two.ShouldReceiveAsync(m => m is Received(Heartbeat), "the heartbeat arrives");
+        await two.ShouldReceiveAsync(m => m is FromPeer(_, SnapshotOffer), "the offer arrives");
+        await two.ShouldReceiveAsync(m => m is FromPeer(_, ProcessorsRequest), "the request arrives");
+        await one.ShouldReceiveAsync(m => m is Received(Heartbeat), "the answer arrives");
     }
 
     [SkippableFact]
@@ -156,9 +156,9 @@ public sealed class RemotePeersTests : IAsyncDisposable
     {
         Skip.IfNot(SocketTransportTests.HasIPv6, "IPv6 is not available.");
         var (one, two) = (new TestMember(_systems, 1, host: "::1"), new TestMember(_systems, 2, host: "::1"));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
-        await two.HearsAsync(m => m is Received, "the heartbeat arrives");
+        await two.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
         one.Infos.ShouldHaveSingleItem().ShouldContain($"Connected to member n2 at [::1]:{two.Port}.");
     }
 
@@ -191,18 +191,18 @@ public sealed class RemotePeersTests : IAsyncDisposable
         for (var id = 2UL; id < 10_002; id++)
             one.Peers.Accept(new MessageHeader(0xC, new(id), one.Id, 2, Process: 78) { Contact = new("stranger", "127.0.0.1", 1, 0) })
                 .ShouldBeTrue();
-        one.Peers.Known.ShouldBe(limit);
+        one.Peers.PeerCount.ShouldBe(limit);
     }
 
     [Fact]
     public async Task The_connection_to_a_removed_member_is_closed()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
         one.Peers.Disconnect(two.Id);
-        await two.HearsAsync(m => m is Received, "the last message arrives");
-        await two.HearsAsync(m => m is PeerLost(var peer) && peer == one.Id, "the connection is closed");
+        await two.ShouldReceiveAsync(m => m is Received, "the last message arrives");
+        await two.ShouldReceiveAsync(m => m is PeerLost(var peer) && peer == one.Id, "the connection is closed");
     }
 
     /// <summary>The last message of a node in a constant election is a goodbye.</summary>
@@ -211,11 +211,11 @@ public sealed class RemotePeersTests : IAsyncDisposable
     public async Task Messages_sent_just_before_a_stop_arrive()
     {
         var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
-        await one.MeetAsync(two);
+        await one.ConnectAsync(two);
         for (var i = 1; i <= 100; i++) one.Peers.Send(one.Heartbeat(two, i)).ShouldBeTrue();
         await one.StopAsync();
         one.Peers.Send(one.Heartbeat(two)).ShouldBeFalse();
-        await Eventually.ShouldBeAsync(() => two.Heard.Count(m => m is Received) == 100, "all messages arrive");
+        await Eventually.ShouldBeAsync(() => two.Messages.Count(m => m is Received) == 100, "all messages arrive");
     }
 
     public ValueTask DisposeAsync() => _systems.DisposeAsync();

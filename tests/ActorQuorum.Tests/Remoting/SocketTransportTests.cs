@@ -29,17 +29,17 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var settings = TestPeerMessage.Settings + (tls ? certificates.Settings(authority) : "");
         var (one, two) = (systems.Create(settings, runtime), systems.Create(settings, runtime));
-        var (next, wrong) = (0, 0);
+        var (next, mismatches) = (0, 0);
         var all = new TaskCompletionSource();
         Start(two, "receiver", (message, _) =>
         {
-            if (!((TestPeerMessage)message).Bytes.AsSpan().SequenceEqual(Content(next))) wrong++;
+            if (!((TestPeerMessage)message).Bytes.AsSpan().SequenceEqual(Content(next))) mismatches++;
             if (++next == messages) all.SetResult();
         });
-        var receiver = From(one, two, "receiver");
+        var receiver = ResolveRemote(one, two, "receiver");
         for (var i = 0; i < messages; i++) receiver.Tell(new TestPeerMessage(Content(i)));
         await all.Task.InTime();
-        wrong.ShouldBe(0);
+        mismatches.ShouldBe(0);
     }
 
     [Theory]
@@ -52,15 +52,15 @@ public sealed class SocketTransportTests
         var limits = new LimitOptions { PeerQueue = PeerQueue };
         var one = systems.Create($"{TestPeerMessage.Settings}akka.remote.socket.stall-timeout = 60s");
         var two = systems.Create(TestPeerMessage.Settings, runtime, limits);
-        using var goOn = new Gate();
+        using var gate = new Gate();
         var count = 0;
         var all = new TaskCompletionSource();
         Start(two, "receiver", (_, _) =>
         {
-            goOn.Wait();
+            gate.Wait();
             if (++count == messages) all.SetResult();
         });
-        var receiver = From(one, two, "receiver");
+        var receiver = ResolveRemote(one, two, "receiver");
         var load = two.Settings.Setup.Get<InboundLoad>().Value;
         for (var i = 0; i < messages; i++) receiver.Tell(new TestPeerMessage(new byte[1000]));
 
@@ -68,16 +68,16 @@ public sealed class SocketTransportTests
         await Eventually.ShouldBeAsync(() => load.Messages >= PeerQueue - 1, "the limit is reached");
 
         // A single socket read can overshoot the limit.
-        var most = PeerQueue + (64 << 10) / 1000;
-        var still = 0;
+        var maxMessages = PeerQueue + (64 << 10) / 1000;
+        var checks = 0;
         await Eventually.ShouldBeAsync(
             () =>
             {
-                load.Messages.ShouldBeLessThanOrEqualTo(most);
-                return ++still == 50;
+                load.Messages.ShouldBeLessThanOrEqualTo(maxMessages);
+                return ++checks == 50;
             },
             "the load stays within the limit");
-        goOn.Open();
+        gate.Open();
         await all.Task.InTime();
 
         // Poll, because Akka's heartbeats briefly count as load.
@@ -90,18 +90,18 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var one = systems.Create($"{TestPeerMessage.Settings}akka.remote.socket.stall-timeout = 300ms");
         var stuck = systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue });
-        var well = systems.Create();
-        using var goOn = new Gate();
-        Start(stuck, "receiver", (_, _) => goOn.Wait());
-        Start(well, "echo", (message, sender) => sender.Tell(message));
-        var receiver = From(one, stuck, "receiver");
+        var healthy = systems.Create();
+        using var gate = new Gate();
+        Start(stuck, "receiver", (_, _) => gate.Wait());
+        Start(healthy, "echo", (message, sender) => sender.Tell(message));
+        var receiver = ResolveRemote(one, stuck, "receiver");
         
         // More than the receiver's queue and the buffers of both sockets can hold.
         for (var i = 0; i < 400; i++) receiver.Tell(new TestPeerMessage(new byte[100_000]));
-        var line = $"Closed the connection with 127.0.0.1:{AddressOf(stuck).Port}: it has not read any data for 0.3 s.";
+        var line = $"Closed the connection with 127.0.0.1:{GetAddress(stuck).Port}: it has not read any data for 0.3 s.";
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has(line), "the stalled connection is closed");
-        (await From(one, well, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
-        goOn.Open();
+        (await ResolveRemote(one, healthy, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        gate.Open();
     }
 
     [Fact]
@@ -110,15 +110,15 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create());
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        var echo = From(one, two, "echo");
+        var echo = ResolveRemote(one, two, "echo");
         await echo.Ask<string>("hello").InTime();
-        using var stranger = await RawConnection.OpenAsync(EndPointOf(two));
-        await stranger.GreetAsync("stranger");
-        await stranger.SendAsync(RawConnection.Length(int.MaxValue));
-        await stranger.WaitForEndAsync();
+        using var unknownPeer = await RawConnection.OpenAsync(GetEndPoint(two));
+        await unknownPeer.SendHandshakeAsync("stranger");
+        await unknownPeer.SendAsync(RawConnection.Length(int.MaxValue));
+        await unknownPeer.WaitForCloseAsync();
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has("it sent a frame of 2147483647 bytes"), "the refusal is logged");
         (await echo.Ask<string>("still there").InTime()).ShouldBe("still there");
-        systems.Loggers.Shown.Count().ShouldBe(1, string.Join('\n', systems.Loggers.Shown));
+        systems.Loggers.VisibleLines.Count().ShouldBe(1, string.Join('\n', systems.Loggers.VisibleLines));
     }
 
     [Fact]
@@ -135,14 +135,14 @@ public sealed class SocketTransportTests
             largest = Math.Max(largest, ((TestPeerMessage)message).SizeBytes);
             if (((TestPeerMessage)message).SizeBytes == 0) last.SetResult();
         });
-        var receiver = From(one, two, "receiver");
+        var receiver = ResolveRemote(one, two, "receiver");
         for (var size = (128 << 10) - 300; size <= 128 << 10; size++) receiver.Tell(new TestPeerMessage(new byte[size]));
         receiver.Tell(new TestPeerMessage([]));
         await last.Task.InTime();
         largest.ShouldBeGreaterThan((128 << 10) - 300);
-        systems.Loggers.Shown.ShouldNotBeEmpty();
+        systems.Loggers.VisibleLines.ShouldNotBeEmpty();
         const string lost = "A message between members was lost: Discarding oversized payload";
-        systems.Loggers.Shown.ShouldAllBe(line => line.Contains(lost, StringComparison.Ordinal));
+        systems.Loggers.VisibleLines.ShouldAllBe(line => line.Contains(lost, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public sealed class SocketTransportTests
         for (var round = 1; round <= 20; round++)
         {
             var one = systems.Create(TestPeerMessage.Settings);
-            var receiver = From(one, two, "receiver");
+            var receiver = ResolveRemote(one, two, "receiver");
             await receiver.Ask<string>("hello").InTime();
             for (var i = 0; i < 100; i++) receiver.Tell(new TestPeerMessage(new byte[10_000]));
             receiver.Tell(new TestPeerMessage([]));
@@ -174,39 +174,39 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var socket = await PeerSockets.ListenAsync(HostAndPort.Parse("127.0.0.1:0"), CancellationToken.None);
         var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
-        var (one, two) = (systems.Create(), systems.Create(listening: socket));
-        AddressOf(two).Port.ShouldBe(port);
+        var (one, two) = (systems.Create(), systems.Create(listener: socket));
+        GetAddress(two).Port.ShouldBe(port);
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     [Fact]
     public async Task A_caller_with_another_protocol_is_refused_with_one_log_line()
     {
         await using var systems = new NodeSystems();
-        using var stranger = await RawConnection.OpenAsync(EndPointOf(systems.Create()));
-        await stranger.SendAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
-        await stranger.WaitForEndAsync();
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Shown.Any(), "the refusal is logged");
-        systems.Loggers.Shown.ShouldHaveSingleItem().ShouldContain("it does not use the protocol of this cluster's members.");
+        using var unknownPeer = await RawConnection.OpenAsync(GetEndPoint(systems.Create()));
+        await unknownPeer.SendAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
+        await unknownPeer.WaitForCloseAsync();
+        await Eventually.ShouldBeAsync(() => systems.Loggers.VisibleLines.Any(), "the refusal is logged");
+        systems.Loggers.VisibleLines.ShouldHaveSingleItem().ShouldContain("it does not use the protocol of this cluster's members.");
     }
 
     [Fact]
     public async Task An_invalid_frame_closes_the_connection_without_a_stack_trace()
     {
         await using var systems = new NodeSystems();
-        using var stranger = await RawConnection.OpenAsync(EndPointOf(systems.Create()));
-        await stranger.SendAsync(RawConnection.Frame([1, 2, 3, 4, 5, 6, 7, 8, 9]));
-        await stranger.WaitForEndAsync();
-        systems.Loggers.Shown.ShouldBeEmpty();
+        using var unknownPeer = await RawConnection.OpenAsync(GetEndPoint(systems.Create()));
+        await unknownPeer.SendAsync(RawConnection.Frame([1, 2, 3, 4, 5, 6, 7, 8, 9]));
+        await unknownPeer.WaitForCloseAsync();
+        systems.Loggers.VisibleLines.ShouldBeEmpty();
     }
 
     [Fact]
     public async Task Idle_connections_are_closed_after_the_handshake_timeout()
     {
         await using var systems = new NodeSystems();
-        using var idle = await RawConnection.OpenAsync(EndPointOf(systems.Create("akka.remote.socket.handshake-timeout = 100ms")));
-        await idle.WaitForEndAsync();
+        using var idle = await RawConnection.OpenAsync(GetEndPoint(systems.Create("akka.remote.socket.handshake-timeout = 100ms")));
+        await idle.WaitForCloseAsync();
     }
 
     [Fact]
@@ -215,12 +215,12 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create("akka.remote.socket { handshake-timeout = 1h, pending-connections = 2 }"));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        using var oldest = await RawConnection.OpenAsync(EndPointOf(two));
-        using var older = await RawConnection.OpenAsync(EndPointOf(two));
-        using var young = await RawConnection.OpenAsync(EndPointOf(two));
-        await oldest.WaitForEndAsync();
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
-        await older.WaitForEndAsync();
+        using var oldest = await RawConnection.OpenAsync(GetEndPoint(two));
+        using var older = await RawConnection.OpenAsync(GetEndPoint(two));
+        using var newest = await RawConnection.OpenAsync(GetEndPoint(two));
+        await oldest.WaitForCloseAsync();
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        await older.WaitForCloseAsync();
     }
 
     [Theory]
@@ -236,12 +236,12 @@ public sealed class SocketTransportTests
         var port = FreePort.Tcp();
         var (one, two) = (systems.Create(settings, port: port), systems.Create(settings));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
 
         var silent = new List<RawConnection>();
-        for (var i = 0; i < count; i++) silent.Add(await RawConnection.OpenAsync(EndPointOf(two)));
+        for (var i = 0; i < count; i++) silent.Add(await RawConnection.OpenAsync(GetEndPoint(two)));
         await one.Terminate().InTime();
-        (await From(systems.Create(settings, port: port), two, "echo").Ask<string>("again").InTime()).ShouldBe("again");
+        (await ResolveRemote(systems.Create(settings, port: port), two, "echo").Ask<string>("again").InTime()).ShouldBe("again");
         silent.ForEach(connection => connection.Dispose());
     }
 
@@ -252,16 +252,16 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(), systems.Create("akka.remote.socket.connections = 4"));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        var strangers = new List<RawConnection>();
+        var unknownPeers = new List<RawConnection>();
         for (var i = 0; i < 4; i++)
         {
-            strangers.Add(await RawConnection.OpenAsync(EndPointOf(two), from: "127.0.0.9"));
-            await strangers[i].GreetAsync($"stranger{i}");
-            await strangers[i].ReadAnswerAsync();
+            unknownPeers.Add(await RawConnection.OpenAsync(GetEndPoint(two), from: "127.0.0.9"));
+            await unknownPeers[i].SendHandshakeAsync($"stranger{i}");
+            await unknownPeers[i].ReadAnswerAsync();
         }
 
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
-        strangers.ForEach(connection => connection.Dispose());
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        unknownPeers.ForEach(connection => connection.Dispose());
     }
 
     [Fact]
@@ -273,9 +273,9 @@ public sealed class SocketTransportTests
         using var authority = Certificates.Authority("ours");
         Should.Throw<IOException>(() => systems.Create(everywhere)).Message.ShouldContain("or actorquorum.peers.insecure = true");
         systems.Create(everywhere + certificates.Settings(authority));
-        systems.Loggers.Shown.ShouldBeEmpty();
+        systems.Loggers.VisibleLines.ShouldBeEmpty();
         systems.Create(everywhere + "akka.remote.socket.insecure = on");
-        systems.Loggers.Shown.ShouldHaveSingleItem().ShouldContain("Peers do not use TLS");
+        systems.Loggers.VisibleLines.ShouldHaveSingleItem().ShouldContain("Peers do not use TLS");
     }
 
     [SkippableFact]
@@ -285,7 +285,7 @@ public sealed class SocketTransportTests
         await using var systems = new NodeSystems();
         var (one, two) = (systems.Create(host: "::1"), systems.Create(host: "::1"));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     [Fact]
@@ -308,8 +308,8 @@ public sealed class SocketTransportTests
             """;
         var (one, two) = (systems.Create(Settings("one")), systems.Create(Settings("two")));
         Start(two, "echo", (message, sender) => sender.Tell(message));
-        AddressOf(two).ToString().ShouldBe("akka.test://actorquorum@two:1");
-        (await From(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
+        GetAddress(two).ToString().ShouldBe("akka.test://actorquorum@two:1");
+        (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
 
     /// <summary>Creates a payload that is usually small, but sometimes far larger than the socket buffers.</summary>

@@ -10,20 +10,20 @@ namespace ActorQuorum.Tests.Remoting;
 /// <summary>A member whose actors record their messages.</summary>
 internal sealed class TestMember
 {
-    private readonly ConcurrentQueue<object> _heard = [];
+    private readonly ConcurrentQueue<object> _messages = [];
     private readonly IReadOnlyCollection<string> _log;
 
-    private readonly string _dialled;
+    private readonly string _dialedHost;
 
     // The member is configured with host. The other members may dial it by a different host name.
     public TestMember(
         NodeSystems systems, ulong id, int port = 0, Func<PeerOptions, PeerOptions>? change = null, string host = "127.0.0.1",
-        string? dialled = null, string akka = "")
+        string? dialedHost = null, string akka = "")
     {
-        _dialled = dialled ?? host;
+        _dialedHost = dialedHost ?? host;
         System = systems.Create(akka, host: host, port: port);
-        Port = NodeSystems.EndPointOf(System).Port;
-        IActorRef Start(string name) => NodeSystems.Start(System, name, (message, _) => _heard.Enqueue(message));
+        Port = NodeSystems.GetEndPoint(System).Port;
+        IActorRef Start(string name) => NodeSystems.Start(System, name, (message, _) => _messages.Enqueue(message));
         Start(PeerRouting.Election);
         Start(PeerRouting.Snapshots);
         var options = new PeerOptions
@@ -53,25 +53,25 @@ internal sealed class TestMember
 
     public MemberId Id => Options.Self;
 
-    public IReadOnlyList<object> Heard => [.. _heard];
+    public IReadOnlyList<object> Messages => [.. _messages];
 
-    public PeerAddress Address => new(Options.Contact.Name, new HostAndPort(_dialled, Port).ToString());
+    public PeerAddress Address => new(Options.Contact.Name, new HostAndPort(_dialedHost, Port).ToString());
 
-    public long Refused => InboundPeers.Of(System).Refused;
+    public long Refused => InboundPeers.Get(System).RefusedCount;
 
     public bool IsConnectedTo(TestMember other) => Peers.GetConnectionStatus(other.Id).IsConnected;
 
     public Heartbeat Heartbeat(TestMember to, long round = 1) => new(0, Id, to.Id, 1, Options.Incarnation, 0, round);
 
     /// <summary>Makes two members known to each other and waits until both are connected.</summary>
-    public async Task MeetAsync(TestMember other)
+    public async Task ConnectAsync(TestMember other)
     {
         Peers.Connect(other.Id, other.Address);
         other.Peers.Connect(Id, Address);
         await Eventually.ShouldBeAsync(() => IsConnectedTo(other) && other.IsConnectedTo(this), "the members are connected");
     }
 
-    public Task HearsAsync(Func<object, bool> what, string text) => Eventually.ShouldBeAsync(() => _heard.Any(what), text);
+    public Task ShouldReceiveAsync(Func<object, bool> predicate, string description) => Eventually.ShouldBeAsync(() => _messages.Any(predicate), description);
 
     public async Task StopAsync()
     {

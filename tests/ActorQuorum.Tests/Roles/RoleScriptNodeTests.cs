@@ -17,7 +17,7 @@ public sealed class RoleScriptNodeTests : IDisposable
     public async Task A_node_runs_its_scripts_when_it_becomes_leader_and_when_it_stops()
     {
         Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
-        var log = _shell.PathOf("log");
+        var log = _shell.GetPath("log");
         var note = $"echo \"$0 $ACTORQUORUM_ROLE $ACTORQUORUM_LEADER $ACTORQUORUM_TERM\" | sed 's:.*/::' >> '{log}'\n";
         await using var node = await StartAsync(new()
         {
@@ -37,13 +37,13 @@ public sealed class RoleScriptNodeTests : IDisposable
     public async Task A_node_that_goes_solo_runs_both_scripts()
     {
         Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
-        var log = _shell.PathOf("log");
+        var log = _shell.GetPath("log");
         var note = $"echo \"$0 $ACTORQUORUM_ROLE $ACTORQUORUM_TERM\" | sed 's:.*/::' >> '{log}'\n";
         var roles = new RoleOptions
         {
             OnLeader = _shell.Write("up", "#!/bin/sh\n" + note), OnFollower = _shell.Write("down", "#!/bin/sh\n" + note),
         };
-        await using var node = await StartAsync(roles, _shell.PathOf("data"));
+        await using var node = await StartAsync(roles, _shell.GetPath("data"));
         await Eventually.ShouldBeAsync(() => File.Exists(log) && node.ScriptsEnded.IsCompleted, "the on-leader script ran");
         var term = node.Status.Term;
 
@@ -73,7 +73,7 @@ public sealed class RoleScriptNodeTests : IDisposable
     [Fact]
     public async Task A_node_does_not_start_if_a_script_is_missing()
     {
-        var missing = _shell.PathOf("missing");
+        var missing = _shell.GetPath("missing");
         (await Should.ThrowAsync<IOException>(() => StartAsync(new() { OnFollower = missing })))
             .Message.ShouldStartWith($"on-follower: the script {missing} does not exist");
     }

@@ -11,19 +11,19 @@ public sealed class ScriptCheckTests : IDisposable
     public void Dispose() => _shell.Dispose();
 
     [Fact]
-    public void A_missing_setting_is_valid() => RoleScript.Of("on-leader", null).ShouldBeNull();
+    public void A_missing_setting_is_valid() => RoleScript.Create("on-leader", null).ShouldBeNull();
 
     [Fact]
     public void A_missing_script_is_reported()
     {
-        var path = _shell.PathOf("no such");
-        Refused(path).ShouldBe(
+        var path = _shell.GetPath("no such");
+        GetError(path).ShouldBe(
             $"on-leader: the script {path} does not exist, or this user cannot see it: "
             + "correct the path (relative paths start at the current directory), or create the file.");
     }
 
     [Fact]
-    public void A_directory_is_refused() => Refused(Path.GetDirectoryName(_shell.PathOf("x"))!).ShouldContain("is a directory");
+    public void A_directory_is_refused() => GetError(Path.GetDirectoryName(_shell.GetPath("x"))!).ShouldContain("is a directory");
 
     [SkippableFact]
     public void A_script_without_execute_permission_is_reported_with_the_command_that_fixes_it()
@@ -31,7 +31,7 @@ public sealed class ScriptCheckTests : IDisposable
         Skip.If(OperatingSystem.IsWindows(), "Windows has no such file mode.");
         var path = _shell.Write("up", "#!/bin/sh\n");
         if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(path, UnixFileMode.UserRead);
-        Refused(path).ShouldEndWith($"is not executable for this user: chmod +x '{path}'");
+        GetError(path).ShouldEndWith($"is not executable for this user: chmod +x '{path}'");
     }
 
     [SkippableTheory]
@@ -39,10 +39,10 @@ public sealed class ScriptCheckTests : IDisposable
     [InlineData("echo hello\n", "start it with #!/bin/sh")]
     [InlineData("#!/bin/sh\r\necho hello\r\n", "has Windows line endings")]
     [InlineData("#!/no/such/shell -e\n", "specifies the interpreter '/no/such/shell' in its first line, but this file does not exist")]
-    public void A_file_that_the_system_cannot_start_is_refused(string text, string because)
+    public void A_file_that_the_system_cannot_start_is_refused(string text, string reason)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows chooses the program by the file extension.");
-        Refused(_shell.Write("up", text)).ShouldContain(because);
+        GetError(_shell.Write("up", text)).ShouldContain(reason);
     }
 
     [SkippableTheory]
@@ -54,15 +54,15 @@ public sealed class ScriptCheckTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows chooses the program by the file extension.");
         var path = _shell.Write("up", text);
-        RoleScript.Of("on-leader", path).ShouldBe(new RoleScript("on-leader", path));
+        RoleScript.Create("on-leader", path).ShouldBe(new RoleScript("on-leader", path));
     }
 
     [Fact]
     public void A_relative_path_is_relative_to_the_current_directory()
     {
         var path = _shell.Write("up", "#!/bin/sh\n");
-        RoleScript.Of("on-leader", Path.GetRelativePath(Environment.CurrentDirectory, path))!.Path.ShouldBe(path);
+        RoleScript.Create("on-leader", Path.GetRelativePath(Environment.CurrentDirectory, path))!.Path.ShouldBe(path);
     }
 
-    private static string Refused(string path) => Should.Throw<UnusableScriptException>(() => RoleScript.Of("on-leader", path)).Message;
+    private static string GetError(string path) => Should.Throw<UnusableScriptException>(() => RoleScript.Create("on-leader", path)).Message;
 }

@@ -9,19 +9,19 @@ internal sealed class ScriptDirectory : IDisposable
 
     public ScriptDirectory() => Directory.CreateDirectory(_folder);
 
-    public string PathOf(string name) => Path.Combine(_folder, name);
+    public string GetPath(string name) => Path.Combine(_folder, name);
 
     /// <summary>Writes an executable file.</summary>
     public string Write(string name, string text)
     {
-        var path = PathOf(name);
+        var path = GetPath(name);
         File.WriteAllText(path, text);
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return path;
     }
 
-    public RoleScript Script(string body) => RoleScript.Of("on-leader", Write("a script", "#!/bin/sh\n" + body + "\n"))!;
+    public RoleScript Script(string body) => RoleScript.Create("on-leader", Write("a script", "#!/bin/sh\n" + body + "\n"))!;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Tests.Roles;
 [Trait("Row", "QC-9")]
 public sealed class ScriptRunTests : IDisposable
 {
-    private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LongTimeout = TimeSpan.FromMinutes(5);
     private readonly ScriptDirectory _shell = new();
     private readonly RecordingLogger _log = new();
 
@@ -17,7 +17,7 @@ public sealed class ScriptRunTests : IDisposable
     [SkippableFact]
     public async Task The_environment_of_a_script_has_the_leader_and_its_term()
     {
-        await RunAsync("env", new(true, "n 1", Fence.OfTerm(7)));
+        await RunAsync("env", new(true, "n 1", Fence.FromTerm(7)));
         foreach (var line in (string[])
         ["ACTORQUORUM_CLUSTER=shop", "ACTORQUORUM_NODE=n 1", "ACTORQUORUM_ROLE=leader", "ACTORQUORUM_LEADER=n 1", "ACTORQUORUM_TERM=7"])
         {
@@ -25,7 +25,7 @@ public sealed class ScriptRunTests : IDisposable
         }
 
         _log.Infos.ShouldNotContain(text => text.Contains("ACTORQUORUM_EPOCH", StringComparison.Ordinal));
-        await RunAsync("env", new(false, "", Fence.OfEpoch(0xf0, 3)));
+        await RunAsync("env", new(false, "", Fence.FromEpoch(0xf0, 3)));
         foreach (var line in (string[])
             ["ACTORQUORUM_ROLE=follower", "ACTORQUORUM_LEADER=", "ACTORQUORUM_EPOCH=3", "ACTORQUORUM_FORMATION=f0"])
             _log.Infos.ShouldContain(text => text.TrimEnd().EndsWith("on-leader: " + line, StringComparison.Ordinal));
@@ -43,10 +43,10 @@ public sealed class ScriptRunTests : IDisposable
     [SkippableFact]
     public async Task The_path_of_a_script_is_not_interpreted_by_a_shell()
     {
-        NeedsShell();
-        var mark = _shell.PathOf("mark");
-        var script = RoleScript.Of("on-leader", _shell.Write("a; touch mark $(touch mark) 'b\"", "#!/bin/sh\necho \"ran $0\"\n"))!;
-        await new ScriptRun("n1", "shop", Long, TimeProvider.System, _log).RunAsync(script, Standing());
+        SkipWithoutShell();
+        var mark = _shell.GetPath("mark");
+        var script = RoleScript.Create("on-leader", _shell.Write("a; touch mark $(touch mark) 'b\"", "#!/bin/sh\necho \"ran $0\"\n"))!;
+        await new ScriptRunner("n1", "shop", LongTimeout, TimeProvider.System, _log).RunAsync(script, LeaderRole());
         _log.Infos.ShouldContain(line => line.Contains("ran " + script.Path, StringComparison.Ordinal));
         File.Exists(mark).ShouldBeFalse();
     }
@@ -61,11 +61,11 @@ public sealed class ScriptRunTests : IDisposable
     [SkippableFact]
     public async Task A_hanging_script_is_killed_with_its_child_processes()
     {
-        var (pids, time) = (_shell.PathOf("pids"), new ManualTime());
+        var (pids, time) = (_shell.GetPath("pids"), new ManualTime());
         var run = RunAsync($"sleep 1000 &\necho $! > '{pids}'\necho $$ >> '{pids}'\nwait", time: time);
         await Eventually.ShouldBeAsync(
             () => File.Exists(pids) && File.ReadAllLines(pids).Length == 2 && time.Waiting.Count > 0, "both processes run");
-        time.Advance(Long);
+        time.Advance(LongTimeout);
         await run;
         _log.Errors.ShouldContain(line => line.Contains("did not exit within 00:05:00, so it was killed", StringComparison.Ordinal));
         foreach (var pid in await File.ReadAllLinesAsync(pids))
@@ -84,11 +84,11 @@ public sealed class ScriptRunTests : IDisposable
     [SkippableFact]
     public async Task Background_processes_of_a_script_delay_nothing()
     {
-        var pid = _shell.PathOf("pid");
+        var pid = _shell.GetPath("pid");
         await RunAsync($"sleep 1000 &\necho $! > '{pid}'\necho left it");
-        var left = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync(pid), CultureInfo.InvariantCulture));
-        left.HasExited.ShouldBeFalse("a background process is not killed");
-        left.Kill();
+        var background = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync(pid), CultureInfo.InvariantCulture));
+        background.HasExited.ShouldBeFalse("a background process is not killed");
+        background.Kill();
         _log.Infos.ShouldContain(line => line.Contains("ended with exit code 0", StringComparison.Ordinal));
         _log.Infos.ShouldContain(line => line.Contains("left it", StringComparison.Ordinal));
     }
@@ -96,10 +96,10 @@ public sealed class ScriptRunTests : IDisposable
     [SkippableFact]
     public async Task A_script_that_was_deleted_later_is_logged()
     {
-        NeedsShell();
+        SkipWithoutShell();
         var script = _shell.Script("true");
         File.Delete(script.Path);
-        await new ScriptRun("n1", "shop", Long, TimeProvider.System, _log).RunAsync(script, Standing());
+        await new ScriptRunner("n1", "shop", LongTimeout, TimeProvider.System, _log).RunAsync(script, LeaderRole());
         _log.Errors.ShouldHaveSingleItem().ShouldContain($"{script.Path} cannot be run");
         _log.Errors[0].ShouldContain("It does not exist");
     }
@@ -113,16 +113,16 @@ public sealed class ScriptRunTests : IDisposable
         Task run;
         await using (File.OpenWrite(script.Path))
         {
-            run = new ScriptRun("n1", "shop", Long, TimeProvider.System, _log).RunAsync(script, Standing());
+            run = new ScriptRunner("n1", "shop", LongTimeout, TimeProvider.System, _log).RunAsync(script, LeaderRole());
         }
 
         await run.InTime();
         _log.Infos.ShouldContain(line => line.Contains("on-leader: complete", StringComparison.Ordinal));
     }
 
-    private static ScriptRole Standing() => new(true, "n1", Fence.OfTerm(7));
+    private static ScriptRole LeaderRole() => new(true, "n1", Fence.FromTerm(7));
 
-    private static void NeedsShell() => Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
+    private static void SkipWithoutShell() => Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
 
     private static bool IsRunning(int id)
     {
@@ -139,8 +139,8 @@ public sealed class ScriptRunTests : IDisposable
 
     private Task RunAsync(string body, ScriptRole? role = null, TimeSpan? timeout = null, TimeProvider? time = null)
     {
-        NeedsShell();
-        return new ScriptRun(role?.Leader is { Length: > 0 } name ? name : "n1", "shop", timeout ?? Long, time ?? TimeProvider.System, _log)
-            .RunAsync(_shell.Script(body), role ?? Standing()).InTime();
+        SkipWithoutShell();
+        return new ScriptRunner(role?.Leader is { Length: > 0 } name ? name : "n1", "shop", timeout ?? LongTimeout, time ?? TimeProvider.System, _log)
+            .RunAsync(_shell.Script(body), role ?? LeaderRole()).InTime();
     }
 }

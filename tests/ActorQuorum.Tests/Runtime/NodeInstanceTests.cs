@@ -20,12 +20,12 @@ public sealed class NodeInstanceTests
             Name = "n1", ClusterName = "clock", Members = [new("n1", Loopback.FreeAddress(), Loopback.FreeAddress())],
             Storage = StorageKind.Memory, DataDirectory = "",
         };
-        var time = new CountedTime();
-        var roles = RoleScripts.Of(options.Roles, options.Name, options.ClusterName, time, NullLogger.Instance);
+        var time = new CountingTimeProvider();
+        var roles = RoleScripts.Create(options.Roles, options.Name, options.ClusterName, time, NullLogger.Instance);
         var node = await NodeInstance.StartAsync(
             new(options, NullLoggerFactory.Instance, new(), roles) { Time = time },
-            () => { }, () => { }, isNext: false, CancellationToken.None);
-        time.Periodic.ShouldBe(1);
+            () => { }, () => { }, isRestart: false, CancellationToken.None);
+        time.PeriodicTimers.ShouldBe(1);
 
         if (fails)
         {
@@ -33,16 +33,16 @@ public sealed class NodeInstanceTests
             await Should.ThrowAsync<InvalidOperationException>(() => node.Completion.InTime());
         }
 
-        await node.EndAsync(ShutdownReason.Stop).InTime();
-        time.Periodic.ShouldBe(0);
+        await node.ShutDownAsync(ShutdownReason.Stop).InTime();
+        time.PeriodicTimers.ShouldBe(0);
     }
 
     /// <summary>The system clock, extended to count active periodic timers.</summary>
-    private sealed class CountedTime : TimeProvider
+    private sealed class CountingTimeProvider : TimeProvider
     {
         private int _periodic;
 
-        public int Periodic => Volatile.Read(ref _periodic);
+        public int PeriodicTimers => Volatile.Read(ref _periodic);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {

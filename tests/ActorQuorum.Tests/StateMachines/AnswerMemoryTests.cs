@@ -96,9 +96,9 @@ public sealed class AnswerMemoryTests
         third.Dispose();
         _memory.TakenBytes.ShouldBe(0);
 
-        var gone = new LocalRequest(_memory, new(), null);
-        gone.Fail(QuorumError.Stopped, "the caller has given up");
-        gone.Answer(result);
+        var abandoned = new LocalRequest(_memory, new(), null);
+        abandoned.Fail(QuorumError.Stopped, "the caller has given up");
+        abandoned.Answer(result);
         _memory.TakenBytes.ShouldBe(0);
     }
 

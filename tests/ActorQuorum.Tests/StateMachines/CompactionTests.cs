@@ -27,14 +27,14 @@ public sealed class CompactionTests
         }
 
         Write(Delete("b"));
-        Held().ShouldBe((2, 201));
+        CountStored().ShouldBe((2, 201));
 
         Compact(_store, 200).IsSuccess.ShouldBeTrue();
-        Held().ShouldBe((2, 5), "two versions of a, and two versions and the tombstone of b");
+        CountStored().ShouldBe((2, 5), "two versions of a, and two versions and the tombstone of b");
 
         Write(Put("c"));
         Compact(_store, 203).IsSuccess.ShouldBeTrue();
-        Held().ShouldBe((2, 2), "a and c, but not the deleted b");
+        CountStored().ShouldBe((2, 2), "a and c, but not the deleted b");
     }
 
     [Fact]
@@ -47,26 +47,26 @@ public sealed class CompactionTests
         Compact(_store, 0).ShouldBe(Refusal.Compacted.At(2));
         Compact(_store, 2).IsSuccess.ShouldBeTrue();
         Compact(_store, 1).ShouldBe(Refusal.Compacted.At(2));
-        _store.Apply(1, (byte[])[1, (byte)CommandKind.Compact, 8]).ShouldBe(Refusal.NotAMessage.At(2));
+        _store.Apply(1, (byte[])[1, (byte)CommandKind.Compact, 8]).ShouldBe(Refusal.MalformedMessage.At(2));
     }
 
     [Fact]
     public void A_large_compaction_takes_effect_immediately_and_frees_its_memory_in_small_steps()
     {
-        var lazy = Overwritten();
+        var lazy = CreateOverwrittenStore();
         Compact(lazy, Large);
         Query(lazy.View, Get("k", revision: Large - 1)).ShouldBe(Refusal.Compacted.At(Large + 1));
 
-        var left = Held(lazy).Versions;
-        left.ShouldBeGreaterThan(Large / 2, "the command itself deletes only a limited number of versions");
+        var remaining = CountStored(lazy).Versions;
+        remaining.ShouldBeGreaterThan(Large / 2, "the command itself deletes only a limited number of versions");
         var digest = Digest(lazy);
-        for (var steps = 0; left > 3; steps++)
+        for (var steps = 0; remaining > 3; steps++)
         {
             // Each later read and write deletes a few old versions.
             _ = steps % 2 == 0 ? lazy.View : (object)DeleteNothing(lazy);
-            var now = Held(lazy).Versions;
-            (left - now).ShouldBeInRange(1, 200);
-            left = now;
+            var now = CountStored(lazy).Versions;
+            (remaining - now).ShouldBeInRange(1, 200);
+            remaining = now;
         }
 
         Digest(lazy).ShouldBe(digest, "old revisions were unreadable before their deletion");
@@ -93,7 +93,7 @@ public sealed class CompactionTests
 
         Oldest().ShouldBe(299, "the next compaction deletes the version before the compacted revision");
 
-        long Oldest() => _store.Held.All().Min(slot =>
+        long Oldest() => _store.CurrentIndex.All().Min(slot =>
         {
             var version = slot.Newest;
             while (version.Older is { } older)
@@ -206,10 +206,10 @@ public sealed class CompactionTests
         Write(Delete("a"));
         Write(Put("b"));
         Compact(_store, 6).IsSuccess.ShouldBeTrue();
-        Held().ShouldBe((1, 1));
+        CountStored().ShouldBe((1, 1));
     }
 
-    private static KeyValueStore Overwritten()
+    private static KeyValueStore CreateOverwrittenStore()
     {
         var store = new KeyValueStore();
         var value = new byte[4];
@@ -230,12 +230,12 @@ public sealed class CompactionTests
 
     private static CommandResult Ask(IStateView view, TxnRequest txn) => view.Query(Command.Encode(CommandKind.Txn, txn));
 
-    private static string Digest(KeyValueStore store) => ContentDigest.Of((KeyValueView)store.View);
+    private static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
 
-    private static (int Keys, int Versions) Held(KeyValueStore store)
+    private static (int Keys, int Versions) CountStored(KeyValueStore store)
     {
         int keys = 0, versions = 0;
-        foreach (var slot in store.Held.All())
+        foreach (var slot in store.CurrentIndex.All())
         {
             keys++;
             for (var version = slot.Newest; version is not null; version = version.Older)
@@ -247,7 +247,7 @@ public sealed class CompactionTests
         return (keys, versions);
     }
 
-    private (int Keys, int Versions) Held() => Held(_store);
+    private (int Keys, int Versions) CountStored() => CountStored(_store);
 
     private CommandResult Write(params RequestOp[] operations)
     {

@@ -85,8 +85,8 @@ public sealed class KeyHistoryTests
     private List<long> Take(long below)
     {
         var taken = new List<long>();
-        _history.Forget(below);
-        while (_history.TakeForgotten() is { } version) taken.Add(version.ModRevision);
+        _history.CompactTo(below);
+        while (_history.TakeCompacted() is { } version) taken.Add(version.ModRevision);
         return taken;
     }
 }

@@ -6,7 +6,7 @@ namespace ActorQuorum.Tests.StateMachines;
 
 public sealed class KeyIndexTests
 {
-    private enum Act
+    private enum Operation
     {
         Put,
         Delete,
@@ -17,9 +17,9 @@ public sealed class KeyIndexTests
     [Fact]
     public void Later_changes_do_not_affect_a_frozen_root()
     {
-        var act = Gen.Frequency(
-            (40, Gen.Constant(Act.Put)), (30, Gen.Constant(Act.Delete)), (2, Gen.Constant(Act.Freeze)), (1, Gen.Constant(Act.Drop)));
-        var script = Gen.ArrayOf(from kind in act from key in Keys.Many select (kind, key), 2500);
+        var operation = Gen.Frequency(
+            (40, Gen.Constant(Operation.Put)), (30, Gen.Constant(Operation.Delete)), (2, Gen.Constant(Operation.Freeze)), (1, Gen.Constant(Operation.Drop)));
+        var script = Gen.ArrayOf(from kind in operation from key in Keys.Many select (kind, key), 2500);
         Prop.ForAll(script.ToArbitrary(), Replay).Check(Config.QuickThrowOnFailure.WithMaxTest(10));
     }
 
@@ -197,7 +197,7 @@ public sealed class KeyIndexTests
 
             // Deletes whole ranges, so that nodes of every level lose their first child and most of the others.
             var from = random.Next(1 << 20);
-            foreach (var key in model.Keys.Where(key => random.Next(50) > 0 && (Place(key) - from) % (1 << 18) < (1 << 17) * 1.9).ToArray())
+            foreach (var key in model.Keys.Where(key => random.Next(50) > 0 && (ToNumber(key) - from) % (1 << 18) < (1 << 17) * 1.9).ToArray())
             {
                 index.Delete(key, ++revision);
                 model.Remove(key);
@@ -208,7 +208,7 @@ public sealed class KeyIndexTests
             model.Keys.Count(key => index.Current.TryFind(key, out IndexSlot _)).ShouldBe(model.Count);
         }
 
-        static int Place(byte[] key) => (key[0] << 16) + (key[1] << 8) + key[2];
+        static int ToNumber(byte[] key) => (key[0] << 16) + (key[1] << 8) + key[2];
     }
 
     [Fact]
@@ -225,7 +225,7 @@ public sealed class KeyIndexTests
         index.Drop(compacted: 4002, limit: 3000).ShouldBe(0);
     }
 
-    private static void Replay((Act Kind, byte[] Key)[] script)
+    private static void Replay((Operation Kind, byte[] Key)[] script)
     {
         var index = new KeyIndex();
         var model = new SortedDictionary<byte[], long>(Keys.Order);
@@ -236,20 +236,20 @@ public sealed class KeyIndexTests
             revision++;
             switch (kind)
             {
-                case Act.Put:
+                case Operation.Put:
                     var before = index.Put(key, default, revision);
                     (before is { IsLive: true } ? before.ModRevision : 0).ShouldBe(model.GetValueOrDefault(key));
                     model[key] = revision;
                     break;
-                case Act.Delete when model.Remove(key):
+                case Operation.Delete when model.Remove(key):
                     index.Delete(key, revision);
                     break;
-                case Act.Drop:
+                case Operation.Drop:
                     index.Drop(revision, int.MaxValue);
                     index.Current.All().Select(slot => slot.Key).ShouldBe(model.Keys, "no trace of a deleted key is left");
                     index.Current.All().ShouldAllBe(slot => slot.Newest.Older == null);
                     break;
-                case Act.Freeze:
+                case Operation.Freeze:
                     frozen.Add((index.Freeze(), model.Select(pair => (pair.Key, pair.Value)).ToArray()));
                     break;
                 default:

@@ -12,7 +12,7 @@ public sealed class KeyValueStoreTests
     private long _index;
 
     [Fact]
-    public void A_new_store_is_at_revision_one() => Range("a").Header(1).Count.ShouldBe(0);
+    public void A_new_store_is_at_revision_one() => Range("a").ShouldBeAtRevision(1).Count.ShouldBe(0);
 
     [Fact]
     public void Puts_count_versions_and_keep_the_create_revision()
@@ -21,7 +21,7 @@ public sealed class KeyValueStoreTests
         Put("b", "1").Revision.ShouldBe(3);
         Put("a", "2").Revision.ShouldBe(4);
 
-        var kv = Range("a").Header(4).Kvs.ShouldHaveSingleItem();
+        var kv = Range("a").ShouldBeAtRevision(4).Kvs.ShouldHaveSingleItem();
         (kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value.ToStringUtf8()).ShouldBe((2, 4, 2, "2"));
     }
 
@@ -31,10 +31,10 @@ public sealed class KeyValueStoreTests
         Put("a", "1");
         Put("a", "2");
         Delete("a").Revision.ShouldBe(4);
-        Range("a").Header(4).Kvs.ShouldBeEmpty();
+        Range("a").ShouldBeAtRevision(4).Kvs.ShouldBeEmpty();
         Put("a", "3", wantsPrevious: true).Payload.IsEmpty.ShouldBeTrue("a tombstone is not a previous version");
 
-        var kv = Range("a").Header(5).Kvs.ShouldHaveSingleItem();
+        var kv = Range("a").ShouldBeAtRevision(5).Kvs.ShouldHaveSingleItem();
         (kv.CreateRevision, kv.ModRevision, kv.Version).ShouldBe((5, 5, 1));
     }
 
@@ -74,7 +74,7 @@ public sealed class KeyValueStoreTests
         Put("a", "1");
         Put("b", "1");
         Put("c", "1");
-        var response = Query(new RangeRequest { Key = Bytes("\0"), RangeEnd = Bytes("\0"), Limit = 2 }).Header(4);
+        var response = Query(new RangeRequest { Key = Bytes("\0"), RangeEnd = Bytes("\0"), Limit = 2 }).ShouldBeAtRevision(4);
         (response.Kvs.Count, response.Count, response.More).ShouldBe((2, 3, true));
     }
 
@@ -136,7 +136,7 @@ public sealed class KeyValueStoreTests
         _store.Apply(++_index, frame.AsMemory(500, command.Length));
         frame.AsSpan().Clear();
 
-        Range("a").Header(2).Kvs.ShouldHaveSingleItem().Value.ToStringUtf8().ShouldBe("value");
+        Range("a").ShouldBeAtRevision(2).Kvs.ShouldHaveSingleItem().Value.ToStringUtf8().ShouldBe("value");
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public sealed class KeyValueStoreTests
         other.Apply(3, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("a") }));
         Digest(_store).ShouldNotBe(Digest(other), "the last states are equal, the histories are not");
 
-        static string Digest(KeyValueStore store) => ContentDigest.Of((KeyValueView)store.View);
+        static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
     }
 
     private static ByteString Bytes(string text) => ByteString.CopyFrom(text, Encoding.Latin1);
@@ -173,7 +173,7 @@ public sealed class KeyValueStoreTests
 
     private sealed record Answer(CommandResult Result)
     {
-        public RangeResponse Header(long revision)
+        public RangeResponse ShouldBeAtRevision(long revision)
         {
             Result.Error.ShouldBeNull();
             Result.Revision.ShouldBe(revision);

@@ -15,7 +15,7 @@ public sealed class LeaseClockTests
         Expired(at: 15).ShouldBe([7]);
         Expired(at: 100).ShouldBeEmpty("the expiry was already proposed");
         _clock.Renew(7, Seconds(100), out _).ShouldBe(LeaseState.Expiring);
-        _clock.GiveBack([7]);
+        _clock.CancelExpiry([7]);
         _clock.Renew(7, Seconds(100), out var ttl).ShouldBe(LeaseState.Alive);
         ttl.ShouldBe(5);
         Expired(at: 104).ShouldBeEmpty();
@@ -48,10 +48,10 @@ public sealed class LeaseClockTests
     public void A_removed_lease_never_expires_even_if_its_id_is_granted_again()
     {
         Grant(7, 5, at: 0);
-        _clock.Follow(new(false, [new(LeaseChangeKind.Removed, 7, 5), new(LeaseChangeKind.Granted, 7, 20)]), Seconds(1));
+        _clock.Apply(new(false, [new(LeaseChangeKind.Removed, 7, 5), new(LeaseChangeKind.Granted, 7, 20)]), Seconds(1));
         Expired(at: 20).ShouldBeEmpty();
         Expired(at: 21).ShouldBe([7]);
-        _clock.Follow(new(true, []), Seconds(21));
+        _clock.Apply(new(true, []), Seconds(21));
         _clock.Renew(7, Seconds(21), out _).ShouldBe(LeaseState.Unknown);
     }
 
@@ -79,13 +79,13 @@ public sealed class LeaseClockTests
     {
         Grant(1, 5, at: 0);
         for (var id = 2; id < 100_000; id++)
-            _clock.Follow(
+            _clock.Apply(
                 new(false, [new(LeaseChangeKind.Granted, id, 1_000_000), new(LeaseChangeKind.Removed, id, 1_000_000)]), Seconds(0));
         _clock.QueueLength.ShouldBeLessThan(2000);
         Expired(at: 5).ShouldBe([1]);
     }
 
-    private void Grant(long id, long ttl, double at) => _clock.Follow(new(false, [new(LeaseChangeKind.Granted, id, ttl)]), Seconds(at));
+    private void Grant(long id, long ttl, double at) => _clock.Apply(new(false, [new(LeaseChangeKind.Granted, id, ttl)]), Seconds(at));
 
     private ImmutableArray<long> Expired(double at) => _clock.TakeExpired(Seconds(at), limit: 100);
 

@@ -31,13 +31,13 @@ public sealed class LeaseTests
         Run(Put("a", lease: 7), Put("b", lease: 7), Put("c", lease: 8), Put("d")).Revision.ShouldBe(2);
         Run(Put("b")).Revision.ShouldBe(3);
         Run(Put("e", lease: 7)).Revision.ShouldBe(4);
-        KeysOf(7).ShouldBe("ae");
+        GetKeys(7).ShouldBe("ae");
 
         _store.Apply(1, LeaseRequests.Revoke(7)).Revision.ShouldBe(5);
-        Existing().ShouldBe("bcd", "a put without a lease detaches the key from its lease");
-        Refused(LeaseRequests.Revoke(7), 5, "etcdserver: requested lease not found");
+        GetExistingKeys().ShouldBe("bcd", "a put without a lease detaches the key from its lease");
+        ShouldBeRefused(LeaseRequests.Revoke(7), 5, "etcdserver: requested lease not found");
         _store.Apply(1, LeaseRequests.Revoke(8)).Revision.ShouldBe(6);
-        Existing().ShouldBe("bd");
+        GetExistingKeys().ShouldBe("bd");
     }
 
     [Fact]
@@ -54,11 +54,11 @@ public sealed class LeaseTests
     public void Requests_are_refused_with_etcds_codes_and_texts()
     {
         Grant(7);
-        Refused(LeaseRequests.Grant(7, 5), 9, "etcdserver: lease already exists");
-        Refused(LeaseRequests.Grant(8, 9_000_000_001), 11, "etcdserver: too large lease TTL");
-        Refused(LeaseRequests.Revoke(8), 5, "etcdserver: requested lease not found");
+        ShouldBeRefused(LeaseRequests.Grant(7, 5), 9, "etcdserver: lease already exists");
+        ShouldBeRefused(LeaseRequests.Grant(8, 9_000_000_001), 11, "etcdserver: too large lease TTL");
+        ShouldBeRefused(LeaseRequests.Revoke(8), 5, "etcdserver: requested lease not found");
         _store.View.Query(LeaseRequests.Keys(8)).Code.ShouldBe(5);
-        Refused(
+        ShouldBeRefused(
             Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Lease = 8 }), 5,
             "etcdserver: requested lease not found");
         LeaseAnswers.Read(_store.Apply(1, LeaseRequests.Grant(8, -5)).Payload).TtlSeconds.ShouldBe(LeaseTable.MinTtlSeconds);
@@ -77,7 +77,7 @@ public sealed class LeaseTests
         TxnResponse.Parser.ParseFrom(_store.Apply(1, Command.Encode(
             CommandKind.Txn, Txn([Lease("a", Compare.Types.CompareResult.Equal, 7)], [Delete("a")]))).Payload.Span)
             .Succeeded.ShouldBeTrue();
-        KeysOf(7).ShouldBe("");
+        GetKeys(7).ShouldBe("");
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class LeaseTests
         for (var i = 0; i < 2 * Keys; i++) Run(Put("~"));
         var revision = _store.Revision;
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
-        var before = ContentDigest.Of((KeyValueView)_store.View);
+        var before = ContentDigest.Compute((KeyValueView)_store.View);
 
         var command = byLease
             ? LeaseRequests.Revoke(7)
@@ -120,7 +120,7 @@ public sealed class LeaseTests
         CommandResult? result;
         do
         {
-            ContentDigest.Of((KeyValueView)_store.View).ShouldBe(before);
+            ContentDigest.Compute((KeyValueView)_store.View).ShouldBe(before);
             (_store.Revision, _store.Watches.Source.History.Revision, Changes()).ShouldBe((revision, revision, ""));
             result = _store.Continue();
             steps++;
@@ -129,7 +129,7 @@ public sealed class LeaseTests
 
         steps.ShouldBe(5, "the history is deleted in steps too");
         result.Revision.ShouldBe(revision + 1);
-        (Existing(), Changes()).ShouldBe(("", byLease ? "Removed 7" : ""));
+        (GetExistingKeys(), Changes()).ShouldBe(("", byLease ? "Removed 7" : ""));
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class LeaseTests
         restore.Install();
         restored.Apply(1, LeaseRequests.Revoke(7));
         var changes = restored.TakeLeaseChanges()!;
-        changes.IsWhole.ShouldBeTrue();
+        changes.ReplacesAll.ShouldBeTrue();
         changes.Changes.ShouldHaveSingleItem().ShouldBe(new(LeaseChangeKind.Granted, 8, 5));
     }
 
@@ -158,12 +158,12 @@ public sealed class LeaseTests
             {
                 var store = new KeyValueStore();
                 foreach (var command in commands) store.Apply(1, command);
-                var named = store.Held.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
+                var slots = store.CurrentIndex.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
                 List<string> expected = [];
-                foreach (var slot in named)
+                foreach (var slot in slots)
                     if (slot.Newest.Lease != 0)
                         expected.Add($"{slot.Newest.Lease} {Convert.ToHexString(slot.Key)}");
-                store.Held.Leases.All.SelectMany(lease => lease.Keys.Select(key => $"{lease.Id} {Convert.ToHexString(key)}"))
+                store.CurrentIndex.Leases.All.SelectMany(lease => lease.Keys.Select(key => $"{lease.Id} {Convert.ToHexString(key)}"))
                     .Order(StringComparer.Ordinal).ShouldBe(expected.Order(StringComparer.Ordinal));
             }).Check(Config.QuickThrowOnFailure.WithMaxTest(200));
 
@@ -181,7 +181,7 @@ public sealed class LeaseTests
         return result;
     }
 
-    private void Refused(ReadOnlyMemory<byte> command, int code, string error)
+    private void ShouldBeRefused(ReadOnlyMemory<byte> command, int code, string error)
     {
         var result = _store.Apply(1, command);
         (result.Code, result.Error).ShouldBe((code, error));
@@ -190,9 +190,9 @@ public sealed class LeaseTests
     private string Changes() =>
         _store.TakeLeaseChanges() is { } changes ? string.Join(", ", changes.Changes.Select(change => $"{change.Kind} {change.Id}")) : "";
 
-    private string KeysOf(long id) => string.Concat(LeaseAnswers.ReadKeys(_store.View.Query(LeaseRequests.Keys(id)).Payload));
+    private string GetKeys(long id) => string.Concat(LeaseAnswers.ReadKeys(_store.View.Query(LeaseRequests.Keys(id)).Payload));
 
-    private string Existing() => string.Concat(
+    private string GetExistingKeys() => string.Concat(
         RangeResponse.Parser.ParseFrom(_store.View.Query(Command.Encode(
             CommandKind.Range, new RangeRequest { Key = Bytes("a"), RangeEnd = Bytes("z") })).Payload.Span)
             .Kvs.Select(kv => kv.Key.ToStringUtf8()));

@@ -16,14 +16,14 @@ internal static class Ranges
 
     public static Gen<RangeRequest> Any { get; } =
         from plain in Plain()
-        from revision in Seldom(Revision, 3)
+        from revision in MostlyZero(Revision, 3)
         from order in Gen.Elements(Enum.GetValues<SortOrder>())
         from target in Gen.Elements(Enum.GetValues<SortTarget>())
         from isSorted in s_coin
-        from minMod in Seldom(Revision, 8)
-        from maxMod in Seldom(Revision, 8)
-        from minCreate in Seldom(Revision, 8)
-        from maxCreate in Seldom(Revision, 8)
+        from minMod in MostlyZero(Revision, 8)
+        from maxMod in MostlyZero(Revision, 8)
+        from minCreate in MostlyZero(Revision, 8)
+        from maxCreate in MostlyZero(Revision, 8)
         select new RangeRequest(plain)
         {
             Revision = revision,
@@ -46,5 +46,5 @@ internal static class Ranges
             Key = ByteString.CopyFrom(key), RangeEnd = ByteString.CopyFrom(end), Limit = limit, KeysOnly = keysOnly, CountOnly = countOnly,
         };
 
-    private static Gen<long> Seldom(Gen<long> value, int times) => Gen.Frequency((times, Gen.Constant(0L)), (1, value));
+    private static Gen<long> MostlyZero(Gen<long> value, int zeroWeight) => Gen.Frequency((zeroWeight, Gen.Constant(0L)), (1, value));
 }

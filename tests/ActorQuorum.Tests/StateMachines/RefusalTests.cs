@@ -118,7 +118,7 @@ public sealed class RefusalTests
             {
             }
 
-            (refusal == Refusal.NotAMessage).ShouldBe(expected is null, Convert.ToHexString(message));
+            (refusal == Refusal.MalformedMessage).ShouldBe(expected is null, Convert.ToHexString(message));
             if (expected is not null)
             {
                 fields.Interval.Start.ToArray().ShouldBe(expected.Key.ToByteArray());

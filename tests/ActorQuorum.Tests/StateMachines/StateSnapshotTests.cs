@@ -29,7 +29,7 @@ public sealed class StateSnapshotTests
                 store.Apply(1, command);
             }
 
-            var restored = Restored(StateStream.Of(store));
+            var restored = Restore(StateStream.Of(store));
             Digest(restored).ShouldBe(Digest(store));
             compacted += ((KeyValueView)store.View).Compacted > 1 ? 1 : 0;
             foreach (var command in after)
@@ -42,7 +42,7 @@ public sealed class StateSnapshotTests
             Digest(restored).ShouldBe(Digest(store));
             CompactAll(store);
             CompactAll(restored);
-            Held(restored).ShouldBe(Held(store), "versions that were replaced before the snapshot are deleted after it, too");
+            CountStored(restored).ShouldBe(CountStored(store), "versions that were replaced before the snapshot are deleted after it, too");
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(60));
         compacted.ShouldBeGreaterThan(10);
     }
@@ -50,7 +50,7 @@ public sealed class StateSnapshotTests
     [Fact]
     public void Later_changes_do_not_affect_a_captured_state()
     {
-        var store = Filled(5_000);
+        var store = CreateStore(5_000);
         Compact(store, 300);
         var digest = Digest(store);
         using var capture = store.Capture();
@@ -58,7 +58,7 @@ public sealed class StateSnapshotTests
         var steps = 0;
         for (var more = true; more; steps++)
         {
-            more = capture.WriteSome(stream, 1_000);
+            more = capture.WriteNext(stream, 1_000);
             for (var i = 0; i < 50; i++)
             {
                 Run(store, Put($"k{(steps + (i * 7)) % 900:000}", $"later{i}"));
@@ -69,13 +69,13 @@ public sealed class StateSnapshotTests
         }
 
         steps.ShouldBeGreaterThan(20);
-        Digest(Restored(stream)).ShouldBe(digest);
+        Digest(Restore(stream)).ShouldBe(digest);
     }
 
     [Fact]
     public void The_memory_of_a_capture_is_released_when_it_is_disposed()
     {
-        var store = Filled(2_000);
+        var store = CreateStore(2_000);
         var capture = store.Capture();
         Compact(store, store.Revision);
         for (var i = 0; i < 1_000; i++)
@@ -83,7 +83,7 @@ public sealed class StateSnapshotTests
             _ = store.View;
         }
 
-        Held(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
+        CountStored(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
         capture.Dispose();
         capture.Dispose();
         for (var i = 0; i < 1_000; i++)
@@ -91,16 +91,16 @@ public sealed class StateSnapshotTests
             _ = store.View;
         }
 
-        Held(store).Versions.ShouldBe(901, "the latest version of each key, and one from before the last change");
+        CountStored(store).Versions.ShouldBe(901, "the latest version of each key, and one from before the last change");
     }
 
     [Fact]
     public void A_capture_is_written_in_pieces_of_about_the_requested_size()
     {
-        var store = Filled(5_000);
+        var store = CreateStore(5_000);
         using var capture = store.Capture();
         var stream = new StateStream();
-        for (var before = 0L; capture.WriteSome(stream, 256); before = stream.WrittenBytes)
+        for (var before = 0L; capture.WriteNext(stream, 256); before = stream.WrittenBytes)
         {
             (stream.WrittenBytes - before).ShouldBeInRange(256, 400);
         }
@@ -109,21 +109,21 @@ public sealed class StateSnapshotTests
     [Fact]
     public void A_store_does_not_change_before_the_new_state_is_read_completely()
     {
-        var store = Filled(10);
+        var store = CreateStore(10);
         var digest = Digest(store);
-        var stream = StateStream.Of(Filled(2_000)).Bytes;
+        var stream = StateStream.Of(CreateStore(2_000)).Bytes;
 
-        var cut = store.BeginRestore();
-        Should.Throw<SnapshotDamagedException>(() => cut.Read(new StateStream(stream[..^1])));
-        Should.Throw<InvalidOperationException>(cut.Install);
+        var truncated = store.BeginRestore();
+        Should.Throw<SnapshotDamagedException>(() => truncated.Read(new StateStream(stream[..^1])));
+        Should.Throw<InvalidOperationException>(truncated.Install);
         var whole = store.BeginRestore();
         whole.Read(new StateStream(stream));
         var view = store.View;
         Digest(store).ShouldBe(digest);
 
         whole.Install();
-        Digest(store).ShouldBe(Digest(Filled(2_000)));
-        ContentDigest.Of((KeyValueView)view).ShouldBe(digest, "existing views still have the previous state");
+        Digest(store).ShouldBe(Digest(CreateStore(2_000)));
+        ContentDigest.Compute((KeyValueView)view).ShouldBe(digest, "existing views still have the previous state");
     }
 
     [Theory]
@@ -146,16 +146,16 @@ public sealed class StateSnapshotTests
     [InlineData("2 5 0 1 2 97 2 2 1 1 7 0 0 0 0 0 0 0 0 0 0 0", "a key has a lease that does not exist")]
     [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 5 1 7 0 0 0 0 0 0 0 5 0", "its leases are not in ascending order")]
     [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 1 0", "a time to live of 1 seconds")]
-    public void An_invalid_state_is_refused(string bytes, string why)
+    public void An_invalid_state_is_refused(string bytes, string reason)
     {
         var stream = new StateStream([.. bytes.Split(' ').Select(byte.Parse)]);
-        Should.Throw<SnapshotDamagedException>(() => new KeyValueStore().BeginRestore().Read(stream)).What.ShouldContain(why);
+        Should.Throw<SnapshotDamagedException>(() => new KeyValueStore().BeginRestore().Read(stream)).Problem.ShouldContain(reason);
     }
 
     [Fact]
     public void Any_damage_causes_the_same_exception()
     {
-        var whole = StateStream.Of(Filled(300)).Bytes;
+        var whole = StateStream.Of(CreateStore(300)).Bytes;
         var random = new System.Random(7);
         for (var i = 0; i < 3_000; i++)
         {
@@ -171,7 +171,7 @@ public sealed class StateSnapshotTests
         }
     }
 
-    private static KeyValueStore Restored(StateStream stream)
+    private static KeyValueStore Restore(StateStream stream)
     {
         var store = new KeyValueStore();
         var restore = store.BeginRestore();
@@ -181,7 +181,7 @@ public sealed class StateSnapshotTests
         return store;
     }
 
-    private static KeyValueStore Filled(int puts)
+    private static KeyValueStore CreateStore(int puts)
     {
         var store = new KeyValueStore();
         for (var i = 0; i < puts; i++)
@@ -206,12 +206,12 @@ public sealed class StateSnapshotTests
         }
     }
 
-    private static string Digest(KeyValueStore store) => ContentDigest.Of((KeyValueView)store.View);
+    private static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
 
-    private static (int Keys, int Versions) Held(KeyValueStore store)
+    private static (int Keys, int Versions) CountStored(KeyValueStore store)
     {
         var versions = 0;
-        var slots = store.Held.All().ToList();
+        var slots = store.CurrentIndex.All().ToList();
         foreach (var slot in slots)
         {
             for (var version = slot.Newest; version is not null; version = version.Older)

@@ -26,7 +26,7 @@ internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource
     {
         var stream = new StateStream();
         using var capture = machine.Capture();
-        while (capture.WriteSome(stream, 1 << 16))
+        while (capture.WriteNext(stream, 1 << 16))
         {
         }
 

@@ -47,8 +47,8 @@ internal sealed partial class StoreModel
 
     private static string? Check(TxnRequest txn, int limit)
     {
-        var most = new[] { txn.Compare.Count, txn.Success.Count, txn.Failure.Count }.Max();
-        if (most > limit)
+        var maxCount = new[] { txn.Compare.Count, txn.Success.Count, txn.Failure.Count }.Max();
+        if (maxCount > limit)
         {
             return "etcdserver: too many operations in txn request";
         }
@@ -59,7 +59,7 @@ internal sealed partial class StoreModel
         }
 
         return txn.Success.Concat(txn.Failure)
-            .Select(operation => Check(operation, limit - most))
+            .Select(operation => Check(operation, limit - maxCount))
             .FirstOrDefault(error => error is not null);
     }
 
@@ -125,7 +125,7 @@ internal sealed partial class StoreModel
                     putError ??= nested;
                     break;
                 case RequestOp.RequestOneofCase.RequestPut:
-                    putError ??= CheckKept(operation.RequestPut) ?? (operation.RequestPut.Lease != 0 ? NoLease : null);
+                    putError ??= CheckKeyExists(operation.RequestPut) ?? (operation.RequestPut.Lease != 0 ? NoLease : null);
                     break;
                 case RequestOp.RequestOneofCase.RequestRange when operation.RequestRange.Revision != 0:
                     rangeError ??= operation.RequestRange.Revision > Revision ? Future
@@ -188,7 +188,7 @@ internal sealed partial class StoreModel
                 break;
             case RequestOp.RequestOneofCase.RequestPut:
                 hasChanged = true;
-                _needsDeletedValue |= CheckKept(operation.RequestPut) is not null;
+                _needsDeletedValue |= CheckKeyExists(operation.RequestPut) is not null;
                 response.ResponsePut = Put(operation.RequestPut, Revision + 1);
                 response.ResponsePut.Header = Header(hasChanged);
                 break;

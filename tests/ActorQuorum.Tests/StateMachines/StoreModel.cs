@@ -12,7 +12,7 @@ internal sealed partial class StoreModel
     private const string NoLease = "etcdserver: requested lease not found";
 
     private readonly SortedDictionary<byte[], KeyValue> _keys = new(Keys.Order);
-    private readonly Dictionary<long, KeyValue[]> _past = new() { [0] = [], [1] = [] };
+    private readonly Dictionary<long, KeyValue[]> _history = new() { [0] = [], [1] = [] };
 
     public long Revision { get; private set; } = 1;
 
@@ -21,7 +21,7 @@ internal sealed partial class StoreModel
 
     public PutResponse? Put(PutRequest request, out string? error)
     {
-        error = CheckPut(request) ?? (request.Lease != 0 ? NoLease : CheckKept(request));
+        error = CheckPut(request) ?? (request.Lease != 0 ? NoLease : CheckKeyExists(request));
         if (error is not null)
         {
             return null;
@@ -72,15 +72,15 @@ internal sealed partial class StoreModel
         var limit = request.Limit > 0 ? (int)request.Limit : int.MaxValue - 1;
         var isBounded = request.MinModRevision != 0 || request.MaxModRevision != 0
             || request.MinCreateRevision != 0 || request.MaxCreateRevision != 0;
-        var kept = (isBounded || request.SortOrder != SortOrder.None ? found : found.Take(limit + 1))
+        var filtered = (isBounded || request.SortOrder != SortOrder.None ? found : found.Take(limit + 1))
             .Where(kv => request.MinModRevision == 0 || kv.ModRevision >= request.MinModRevision)
             .Where(kv => request.MaxModRevision == 0 || kv.ModRevision <= request.MaxModRevision)
             .Where(kv => request.MinCreateRevision == 0 || kv.CreateRevision >= request.MinCreateRevision)
             .Where(kv => request.MaxCreateRevision == 0 || kv.CreateRevision <= request.MaxCreateRevision)
             .ToList();
-        response.More = kept.Count > limit;
+        response.More = filtered.Count > limit;
         response.Kvs.AddRange(
-            Sorted(kept, request).Take(limit).Select(kv => request.KeysOnly ? new KeyValue(kv) { Value = ByteString.Empty } : kv));
+            Sorted(filtered, request).Take(limit).Select(kv => request.KeysOnly ? new KeyValue(kv) { Value = ByteString.Empty } : kv));
         return response;
     }
 
@@ -103,10 +103,10 @@ internal sealed partial class StoreModel
         : request.IgnoreLease && request.Lease != 0 ? "etcdserver: lease is provided"
         : null;
 
-    private string? CheckKept(PutRequest request) =>
+    private string? CheckKeyExists(PutRequest request) =>
         (request.IgnoreValue || request.IgnoreLease) && !_keys.ContainsKey(request.Key.ToByteArray()) ? "etcdserver: key not found" : null;
 
-    private void Advance() => _past[++Revision] = [.. _keys.Values];
+    private void Advance() => _history[++Revision] = [.. _keys.Values];
 
     private PutResponse Put(PutRequest request, long revision)
     {
@@ -124,15 +124,15 @@ internal sealed partial class StoreModel
 
     private DeleteRangeResponse DeleteRange(DeleteRangeRequest request, out int deleted)
     {
-        var doomed = Select(request.Key, request.RangeEnd);
-        deleted = doomed.Count;
-        doomed.ForEach(kv => _keys.Remove(kv.Key.ToByteArray()));
-        var response = new DeleteRangeResponse { Deleted = doomed.Count };
-        response.PrevKvs.AddRange(request.PrevKv ? doomed : []);
+        var matches = Select(request.Key, request.RangeEnd);
+        deleted = matches.Count;
+        matches.ForEach(kv => _keys.Remove(kv.Key.ToByteArray()));
+        var response = new DeleteRangeResponse { Deleted = matches.Count };
+        response.PrevKvs.AddRange(request.PrevKv ? matches : []);
         return response;
     }
 
     private List<KeyValue> Select(ByteString key, ByteString rangeEnd, long revision = 0) =>
-        (revision > 0 ? (IEnumerable<KeyValue>)_past[revision] : _keys.Values)
+        (revision > 0 ? (IEnumerable<KeyValue>)_history[revision] : _keys.Values)
             .Where(kv => Keys.IsIn(kv.Key.ToByteArray(), key.ToByteArray(), rangeEnd.ToByteArray())).ToList();
 }

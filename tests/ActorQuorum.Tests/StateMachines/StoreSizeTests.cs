@@ -23,9 +23,9 @@ public sealed class StoreSizeTests
             foreach (var txn in txns)
             {
                 var revision = store.Apply(1, Command.Encode(CommandKind.Txn, txn)).Revision;
-                store.Held.Sizes.ShouldBe(Counted(store));
+                store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
                 Compact(store, revision - behind);
-                store.Held.Sizes.ShouldBe(Counted(store));
+                store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
             }
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(40));
     }
@@ -65,7 +65,7 @@ public sealed class StoreSizeTests
         {
             Write(store, "key", ValueBytes);
             store.SizeBytes.ShouldBeLessThan(store.QuotaBytes);
-            var revision = store.FindSurplus();
+            var revision = store.FindQuotaCompaction();
             if (revision == 0) continue;
             compactions++;
             Compact(store, revision);
@@ -83,7 +83,7 @@ public sealed class StoreSizeTests
         for (var i = 0; i < 5_000; i++)
         {
             Write(store, "key", ValueBytes);
-            if (store.FindSurplus() is > 0 and var revision) Compact(store, revision);
+            if (store.FindQuotaCompaction() is > 0 and var revision) Compact(store, revision);
             store.SizeBytes.ShouldBeLessThan(store.QuotaBytes);
         }
     }
@@ -94,7 +94,7 @@ public sealed class StoreSizeTests
         var store = new KeyValueStore { QuotaBytes = 1 << 20 };
         for (var i = 0; i < 2_000; i++) Write(store, $"{i}", ValueBytes);
         store.SizeBytes.ShouldBeGreaterThan(store.QuotaBytes);
-        store.FindSurplus().ShouldBe(0);
+        store.FindQuotaCompaction().ShouldBe(0);
     }
 
     [Fact]
@@ -103,9 +103,9 @@ public sealed class StoreSizeTests
         var store = new KeyValueStore { QuotaBytes = 1 << 20 };
         for (var i = 0; store.SizeBytes < store.QuotaBytes; i++) Write(store, $"{i}", ValueBytes);
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Delete("\0", ToTheEnd)))).IsSuccess.ShouldBeTrue();
-        Compact(store, store.FindSurplus());
+        Compact(store, store.FindQuotaCompaction());
         store.SizeBytes.ShouldBeLessThan(store.QuotaBytes / 4);
-        store.Held.Sizes.ShouldBe(Counted(store));
+        store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
     }
 
     private static void Write(KeyValueStore store, string key, int valueBytes) =>
@@ -114,10 +114,10 @@ public sealed class StoreSizeTests
     private static void Compact(KeyValueStore store, long revision) =>
         store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
 
-    private static KeySizes Counted(KeyValueStore store)
+    private static KeySizes RecountSizes(KeyValueStore store)
     {
         var builder = new KeyIndexBuilder();
-        foreach (var slot in store.Held.All()) builder.Add(slot.Key, slot.Newest);
+        foreach (var slot in store.CurrentIndex.All()) builder.Add(slot.Key, slot.Newest);
         return builder.Sizes;
     }
 }

@@ -83,7 +83,7 @@ public sealed class WatchTests
     [Fact]
     public void A_compaction_cancels_only_a_watch_that_is_far_behind()
     {
-        _store.Watches.KeptBytes = 1000;
+        _store.Watches.RetainedBytes = 1000;
         using var old = _store.Watches.Open(new(new(Latin("a"), default)), 2, () => { });
         for (var i = 2; i <= 3000; i++) Apply(Do(Put("a", $"{i}")));
         using var recent = _store.Watches.Open(new(new(Latin("a"), default)), 2900, () => { });
@@ -101,7 +101,7 @@ public sealed class WatchTests
     [Fact]
     public void A_compaction_does_not_wait_until_all_changes_are_dispatched()
     {
-        _store.Watches.KeptBytes = 1000;
+        _store.Watches.RetainedBytes = 1000;
         var woken = 0;
         using var watch = _store.Watches.Open(new(new(Latin("b"), default)), 0, () => woken++);
         watch.TryWait().ShouldBeTrue();
@@ -151,7 +151,7 @@ public sealed class WatchTests
         for (var i = 2; i <= 100; i++) Apply(Do(Put("a", $"{i}")));
         Compact(100);
         Apply(Do(Put("b")));
-        _store.Held.All().First().Newest.Older!.Older.ShouldBeNull();
+        _store.CurrentIndex.All().First().Newest.Older!.Older.ShouldBeNull();
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public sealed class WatchTests
             if (i % 5000 == 4999) _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = i - 4500 }));
 
             // Let the readers catch up, because a compaction would cancel watches that are too far behind.
-            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted) && _read.Min() < i - 3000)
+            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted) && _readerProgress.Min() < i - 3000)
                 await Task.Yield();
         }
 
@@ -176,12 +176,12 @@ public sealed class WatchTests
         _store.Watches.Count.ShouldBe(0);
     }
 
-    private readonly long[] _read = new long[8];
+    private readonly long[] _readerProgress = new long[8];
     private int _readers;
 
     private Task ReadAllAsync(int key, int puts)
     {
-        var place = _readers++;
+        var readerIndex = _readers++;
         var woken = new SemaphoreSlim(0);
         var watch = _store.Watches.Open(new(new(Latin($"k{key}"), default)), 0, () => woken.Release());
         return Task.Run(async () =>
@@ -199,7 +199,7 @@ public sealed class WatchTests
                 }
 
                 changes.Clear();
-                Volatile.Write(ref _read[place], expected >= puts ? long.MaxValue : expected);
+                Volatile.Write(ref _readerProgress[readerIndex], expected >= puts ? long.MaxValue : expected);
                 if (expected < puts && state == WatchState.UpToDate && watch.TryWait()) await woken.WaitAsync().InTime();
             }
         });
@@ -211,10 +211,10 @@ public sealed class WatchTests
     {
         var changes = new List<KeyVersion>();
         watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
-        return [.. changes.Select(Say)];
+        return [.. changes.Select(FormatChange)];
     }
 
-    private static string Say(KeyVersion change) =>
+    private static string FormatChange(KeyVersion change) =>
         $"{change.ModRevision} {Encoding.Latin1.GetString(change.Key)}"
         + (change.IsLive ? "=" + Encoding.Latin1.GetString(change.Value.Span) : " deleted");
 
@@ -255,7 +255,7 @@ public sealed class WatchTests
             foreach (var reader in _readers)
             {
                 while (reader.CanRead) reader.Read(this, _store);
-                reader.Changes.ShouldBe(reader.ExpectedOf(_expected), $"seed {seed}: {reader}");
+                reader.Changes.ShouldBe(reader.FilterExpected(_expected), $"seed {seed}: {reader}");
             }
         }
 
@@ -295,9 +295,9 @@ public sealed class WatchTests
         {
             var leader = new KeyValueStore();
             Restore(StateStream.Of(_store), leader);
-            var own = _store;
+            var follower = _store;
             for (var more = _random.Next(5); more > 0; more--) Write(leader);
-            Restore(StateStream.Of(leader), own);
+            Restore(StateStream.Of(leader), follower);
         }
 
         private static void Restore(StateStream state, KeyValueStore store)
@@ -343,8 +343,8 @@ public sealed class WatchTests
 
             public bool CanRead => !_isWaiting && _compactedAt is null;
 
-            public void Open(KeyValueStore store, long asked) => _watch = store.Watches.Open(
-                new(new(Latin(key), Latin(end))) { SkipsPuts = skipsPuts, SkipsDeletes = skipsDeletes }, asked, () => _isWaiting = false);
+            public void Open(KeyValueStore store, long fromRevision) => _watch = store.Watches.Open(
+                new(new(Latin(key), Latin(end))) { SkipsPuts = skipsPuts, SkipsDeletes = skipsDeletes }, fromRevision, () => _isWaiting = false);
 
             public void Read(RandomRun run, KeyValueStore store)
             {
@@ -352,7 +352,7 @@ public sealed class WatchTests
                 var changes = new List<KeyVersion>();
                 var next = _watch!.Next;
                 var state = _watch.Read(changes, run._random.Next(1, 5), 100);
-                Changes.AddRange(changes.Select(Say));
+                Changes.AddRange(changes.Select(FormatChange));
                 if (state == WatchState.Compacted)
                 {
                     next.ShouldBeLessThan(((KeyValueView)store.View).Compacted);
@@ -365,7 +365,7 @@ public sealed class WatchTests
                 }
             }
 
-            public IEnumerable<string> ExpectedOf(List<(long Revision, string Key, string Text)> expected) =>
+            public IEnumerable<string> FilterExpected(List<(long Revision, string Key, string Text)> expected) =>
                 expected.Where(change => change.Revision >= from && change.Revision < (_compactedAt ?? long.MaxValue)
                     && Keys.IsIn(Latin(change.Key), Latin(key), Latin(end))
                     && !(change.Text.EndsWith("deleted", StringComparison.Ordinal) ? skipsDeletes : skipsPuts))

@@ -19,12 +19,12 @@ public sealed class CrashPropertyTests
         Arbitrary<int[]> work = Gen.Choose(0, 9999).ArrayOf().Where(steps => steps.Length > 0).ToArbitrary();
         Arbitrary<ulong> seeds = Gen.Choose(1, int.MaxValue).Select(seed => (ulong)seed).ToArbitrary();
 
-        Prop.ForAll(work, seeds, (steps, seed) => new Life(seed).Run(steps))
+        Prop.ForAll(work, seeds, (steps, seed) => new CrashScenario(seed).Run(steps))
             .Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(150));
     }
 
     /// <summary>Runs a log through many starts and crashes on the same disk.</summary>
-    private sealed class Life(ulong seed)
+    private sealed class CrashScenario(ulong seed)
     {
         private const int Groups = 3;
         private static readonly CrashMode[] Crashes = Enum.GetValues<CrashMode>();
@@ -49,11 +49,11 @@ public sealed class CrashPropertyTests
             _log!.Dispose();
         }
 
-        private void Act(int what, int detail)
+        private void Act(int operation, int detail)
         {
             try
             {
-                switch (what)
+                switch (operation)
                 {
                     case < 10:
                         Write(detail);
@@ -85,7 +85,7 @@ public sealed class CrashPropertyTests
 
         private void Write(int detail)
         {
-            var batch = new List<Persist>();
+            var batch = new List<PersistRequest>();
             for (int i = 0; i <= detail % 3; i++)
             {
                 GroupScript script = _scripts[(detail + i) % Groups];
@@ -119,7 +119,7 @@ public sealed class CrashPropertyTests
             {
                 _log = LogRig.Open(_disk, out recovered, segmentSizeBytes: 700);
             }
-            catch (IOException broken) when (broken is not StorageDamagedException)
+            catch (IOException error) when (error is not StorageDamagedException)
             {
                 Crash(CrashMode.Tear);
                 return false;
@@ -130,7 +130,7 @@ public sealed class CrashPropertyTests
             while (count > _flushed && _model.After(count) != text)
                 count--;
             text.ShouldBe(_model.After(count), $"the first {_flushed} of {_model.Count} records were flushed");
-            _model.Forget(count);
+            _model.Truncate(count);
             _flushed = count;
             for (int group = 0; group < Groups; group++)
                 _scripts[group] = new GroupScript(group, recovered.Groups.GetValueOrDefault(group));

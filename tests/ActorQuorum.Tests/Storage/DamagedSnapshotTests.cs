@@ -32,41 +32,41 @@ public sealed class DamagedSnapshotTests
         SnapshotRig.Write(disk, Backup, SnapshotRig.Head(9), SnapshotRig.Store(5));
         Restore(disk);
         disk.List(Home).ShouldContain(IdentityFile.Name, "the undamaged backup is restored");
-        ForEachDamage(disk.Bytes(Backup), (damaged, what) =>
+        ForEachDamage(disk.Bytes(Backup), (damaged, description) =>
         {
             var target = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [Backup] = damaged });
-            var refusal = Should.Throw<SnapshotDamagedException>(() => Restore(target), what);
+            var refusal = Should.Throw<SnapshotDamagedException>(() => Restore(target), description);
             refusal.Message.ShouldStartWith($"The snapshot {Backup} is damaged at offset {refusal.Offset}: ");
             refusal.Offset.ShouldBeInRange(0, disk.Bytes(Backup).Length);
-            target.Image().Keys.ShouldBe([Backup], what);
+            target.Image().Keys.ShouldBe([Backup], description);
         });
     }
 
     [Fact]
     public void A_node_that_needs_the_snapshot_does_not_start()
     {
-        var image = Node(isCompacted: true);
-        ForEachDamage(image[s_newest], (damaged, what) =>
+        var image = CreateNodeImage(isCompacted: true);
+        ForEachDamage(image[s_newest], (damaged, description) =>
         {
-            var disk = With(image, damaged);
-            var refusal = Should.Throw<StorageDamagedException>(() => Start(disk, out _), what);
+            var disk = CreateDisk(image, damaged);
+            var refusal = Should.Throw<StorageDamagedException>(() => Start(disk, out _), description);
             refusal.Message.ShouldContain($"{s_newest} at offset {refusal.Offset}: ");
             refusal.Message.ShouldContain("; and the log starts after entry 9, but no valid snapshot contains the earlier ones");
-            Content(disk).ShouldBe(Content(With(image, damaged)), what);
+            Content(disk).ShouldBe(Content(CreateDisk(image, damaged)), description);
         }, withHash: false);
     }
 
     [Fact]
     public void A_node_with_a_complete_log_starts_without_the_snapshot()
     {
-        var image = Node(isCompacted: false);
-        ForEachDamage(image[s_newest], (damaged, what) =>
+        var image = CreateNodeImage(isCompacted: false);
+        ForEachDamage(image[s_newest], (damaged, description) =>
         {
-            using var storage = Start(With(image, damaged), out var machine);
-            storage.Durable.Snapshot.ShouldBe(SnapshotMetadata.None, what);
-            storage.Durable.Entries.Count.ShouldBe(9, what);
+            using var storage = Start(CreateDisk(image, damaged), out var machine);
+            storage.Durable.Snapshot.ShouldBe(SnapshotMetadata.None, description);
+            storage.Durable.Entries.Count.ShouldBe(9, description);
             machine.Revision.ShouldBe(new KeyValueStore().Revision, "no data of the snapshot was used");
-            storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is damaged at offset", StringComparison.Ordinal), what);
+            storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is damaged at offset", StringComparison.Ordinal), description);
             storage.Log.Dispose();
         }, withHash: false);
     }
@@ -87,16 +87,16 @@ public sealed class DamagedSnapshotTests
         disk, disk.Open(Backup, create: false), Backup, s_options, () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
 
     /// <summary>The files of a node after nine entries and a snapshot of them.</summary>
-    private static IReadOnlyDictionary<string, byte[]> Node(bool isCompacted)
+    private static IReadOnlyDictionary<string, byte[]> CreateNodeImage(bool isCompacted)
     {
         var disk = new SimulatedDisk(1);
         using (var storage = Start(disk, out var machine))
         {
             var state = new HardState(1, new MemberId(7), true, []);
-            storage.Log.Write([new Persist(0, state, 0, [.. Enumerable.Range(1, 9).Select(EntryOf)], 9, 0, 0, [])]);
-            foreach (var index in Enumerable.Range(1, 9)) machine.Apply(index, EntryOf(index).Payload);
+            storage.Log.Write([new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 9).Select(CreateEntry)], 9, 0, 0, [])]);
+            foreach (var index in Enumerable.Range(1, 9)) machine.Apply(index, CreateEntry(index).Payload);
             SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(9, term: 1), machine);
-            if (isCompacted) storage.Log.Write([new Persist(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
+            if (isCompacted) storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
             storage.Log.Flush();
             storage.Log.Close();
         }
@@ -104,7 +104,7 @@ public sealed class DamagedSnapshotTests
         return disk.Image();
     }
 
-    private static Entry EntryOf(int index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
+    private static Entry CreateEntry(int index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
 
     private static NodeStorage Start(SimulatedDisk disk, out KeyValueStore machine)
     {
@@ -121,7 +121,7 @@ public sealed class DamagedSnapshotTests
         }
     }
 
-    private static SimulatedDisk With(IReadOnlyDictionary<string, byte[]> image, byte[] newest) =>
+    private static SimulatedDisk CreateDisk(IReadOnlyDictionary<string, byte[]> image, byte[] newest) =>
         SimulatedDisk.Restore(1, new Dictionary<string, byte[]>(image) { [s_newest] = newest });
 
     private static Dictionary<string, string> Content(SimulatedDisk disk) => disk.Image()

@@ -44,9 +44,9 @@ public sealed class DataDirectoryTests
     {
         ulong next = 0;
 
-        using DataDirectory opened = DataDirectory.Open(new SimulatedDisk(1), Home, 1, new MemberId(1), "n1", () => next++);
+        using DataDirectory directory = DataDirectory.Open(new SimulatedDisk(1), Home, 1, new MemberId(1), "n1", () => next++);
 
-        opened.Incarnation.ShouldBe(1UL);
+        directory.Incarnation.ShouldBe(1UL);
     }
 
     [Fact]
@@ -103,8 +103,8 @@ public sealed class DataDirectoryTests
     public void A_log_without_its_identity_is_refused_and_kept()
     {
         var disk = new SimulatedDisk(1);
-        using (DataDirectory opened = Open(disk))
-            WriteOneEntry(disk, opened);
+        using (DataDirectory directory = Open(disk))
+            WriteOneEntry(disk, directory);
         disk.Delete(Identity);
 
         Should.Throw<DataDirectoryException>(() => Open(disk)).Message.ShouldContain("but no identity");
@@ -123,9 +123,9 @@ public sealed class DataDirectoryTests
         {
             for (int bit = 0; bit < 8; bit++)
             {
-                SimulatedDisk rotten = SimulatedDisk.Restore(1, image);
-                rotten.FlipBit(Identity, at, bit);
-                Should.Throw<StorageDamagedException>(() => Open(rotten), $"bit {bit} of {at}").File.ShouldBe(Identity);
+                SimulatedDisk damaged = SimulatedDisk.Restore(1, image);
+                damaged.FlipBit(Identity, at, bit);
+                Should.Throw<StorageDamagedException>(() => Open(damaged), $"bit {bit} of {at}").File.ShouldBe(Identity);
             }
         }
     }
@@ -134,8 +134,8 @@ public sealed class DataDirectoryTests
     public void An_identity_of_a_newer_format_is_refused()
     {
         const string Text = "actorquorum-identity 4\nnew ways\n";
-        string sealed_ = $"{Text}checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(Text)):x8}\n";
-        SimulatedDisk disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [Identity] = Encoding.UTF8.GetBytes(sealed_) });
+        string content = $"{Text}checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(Text)):x8}\n";
+        SimulatedDisk disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [Identity] = Encoding.UTF8.GetBytes(content) });
 
         Should.Throw<NewerFormatException>(() => Open(disk)).Message.ShouldContain("the identity has format 4");
     }
@@ -170,12 +170,12 @@ public sealed class DataDirectoryTests
     {
         var disk = new SimulatedDisk(seed);
         disk.LosePowerAfter(steps);
-        ulong told = 0;
+        ulong firstIncarnation = 0;
         bool isFlushed = false;
         try
         {
             DataDirectory first = Open(disk, incarnation: 0xABC);
-            told = first.Incarnation;
+            firstIncarnation = first.Incarnation;
             WriteOneEntry(disk, first);
             isFlushed = true;
         }
@@ -187,8 +187,8 @@ public sealed class DataDirectoryTests
         using DataDirectory second = Open(disk, incarnation: 0xDEF);
         using (OpenLog(disk, second, out RecoveredLog recovered))
         {
-            if (told != 0)
-                second.Incarnation.ShouldBe(told, $"{mode} {seed} {steps}");
+            if (firstIncarnation != 0)
+                second.Incarnation.ShouldBe(firstIncarnation, $"{mode} {seed} {steps}");
             if (isFlushed)
                 recovered.Groups[1].Entries.Count.ShouldBe(1);
         }
@@ -203,12 +203,12 @@ public sealed class DataDirectoryTests
     private static DataDirectory Open(IFileSystem files, ulong incarnation = 1) =>
         DataDirectory.Open(files, Home, 0xC1, new MemberId(0xA1), "n1", () => incarnation);
 
-    private static WriteAheadLog OpenLog(IFileSystem files, DataDirectory opened, out RecoveredLog recovered) => WriteAheadLog.Open(
-        files, opened.LogDirectory, LogRig.Options with { Incarnation = opened.Incarnation }, out recovered);
+    private static WriteAheadLog OpenLog(IFileSystem files, DataDirectory directory, out RecoveredLog recovered) => WriteAheadLog.Open(
+        files, directory.LogDirectory, LogRig.Options with { Incarnation = directory.Incarnation }, out recovered);
 
-    private static void WriteOneEntry(IFileSystem files, DataDirectory opened)
+    private static void WriteOneEntry(IFileSystem files, DataDirectory directory)
     {
-        using WriteAheadLog log = OpenLog(files, opened, out _);
+        using WriteAheadLog log = OpenLog(files, directory, out _);
         log.Write([new GroupScript(1).Next(1)]);
         log.Flush();
     }

@@ -26,7 +26,7 @@ internal sealed class GroupScript(int group)
     /// <summary>
     /// Returns a batch with entries of a given size, and optionally a new term and a truncation. The first batch always has a new term.
     /// </summary>
-    public Persist Next(int entries, int commandBytes = 5, bool newTerm = false, long truncateFrom = 0)
+    public PersistRequest Next(int entries, int commandBytes = 5, bool newTerm = false, long truncateFrom = 0)
     {
         HardState? state = null;
         if (newTerm || _term == 0)
@@ -37,18 +37,18 @@ internal sealed class GroupScript(int group)
 
         if (truncateFrom != 0)
             _lastIndex = truncateFrom - 1;
-        var made = ImmutableArray.CreateBuilder<Entry>();
+        var builder = ImmutableArray.CreateBuilder<Entry>();
         for (int i = 0; i < entries; i++)
-            made.Add(new Entry(++_lastIndex, _term, (EntryKind)(_lastIndex % 3), Command(_lastIndex, commandBytes)));
-        return new Persist(group, state, truncateFrom, made.ToImmutable(), _lastIndex, 0, ++_sequence, []);
+            builder.Add(new Entry(++_lastIndex, _term, (EntryKind)(_lastIndex % 3), Command(_lastIndex, commandBytes)));
+        return new PersistRequest(group, state, truncateFrom, builder.ToImmutable(), _lastIndex, 0, ++_sequence, []);
     }
 
     /// <summary>Returns a batch in which a snapshot replaces the entries up to the given index.</summary>
-    public Persist Rebase(long index, long term = 1) =>
+    public PersistRequest Rebase(long index, long term = 1) =>
         new(group, null, 0, [], _lastIndex, 0, ++_sequence, []) { Base = new LogBase(index, term, IsReset: false) };
 
     /// <summary>Returns a batch in which a leader's snapshot replaces the whole log.</summary>
-    public Persist Reset(long index, long term) =>
+    public PersistRequest Reset(long index, long term) =>
         new(group, null, 0, [], _lastIndex = index, 0, ++_sequence, []) { Base = new LogBase(index, term, IsReset: true) };
 
     private static byte[] Command(long index, int length)

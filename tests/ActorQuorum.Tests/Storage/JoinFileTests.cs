@@ -43,7 +43,7 @@ public sealed class JoinFileTests
         JoinFile.Read(disk, Home).ShouldBeNull();
         disk.CreateDirectory(Home);
         JoinFile.Read(disk, Home).ShouldBeNull();
-        NodeIdentity.JoinedBefore(disk, ClusterJoinTests.Options()).ShouldBeNull();
+        NodeIdentity.FindPreviousJoin(disk, ClusterJoinTests.Options()).ShouldBeNull();
     }
 
     [Fact]
@@ -56,8 +56,8 @@ public sealed class JoinFileTests
         {
             byte[] flipped = [.. whole];
             flipped[at] ^= 1;
-            Refused(flipped);
-            Refused(whole[..at]);
+            ShouldBeRefused(flipped);
+            ShouldBeRefused(whole[..at]);
         }
     }
 
@@ -70,10 +70,10 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         Start(disk, options with { Join = s_join });
 
-        using (var stopped = OfflineNodeStore.Open(disk, options))
+        using (var offlineStore = OfflineNodeStore.Open(disk, options))
         {
-            stopped.Identity.Member.ShouldBe(new MemberId(0xD4));
-            stopped.Reset(() => 0x333);
+            offlineStore.Identity.Member.ShouldBe(new MemberId(0xD4));
+            offlineStore.Reset(() => 0x333);
         }
 
         NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, "reset deletes the data, but not the membership in the cluster");
@@ -94,7 +94,7 @@ public sealed class JoinFileTests
 
         Start(disk, options with { Join = other });
 
-        NodeIdentity.JoinedBefore(disk, options).ShouldBeNull("a node without data can still join another cluster");
+        NodeIdentity.FindPreviousJoin(disk, options).ShouldBeNull("a node without data can still join another cluster");
         var identity = NodeIdentity.Find(disk, options);
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC2UL, new MemberId(0xE5), true));
         Start(disk, options);
@@ -116,17 +116,17 @@ public sealed class JoinFileTests
         {
             storage.IsReset.ShouldBeTrue();
             var entry = new Entry(1, 3, EntryKind.Command, SnapshotRig.Put("a", "b"));
-            storage.Log.Write([new Persist(0, new HardState(3, MemberId.None, false, []), 0, [entry], 1, 0, 1, [])]);
+            storage.Log.Write([new PersistRequest(0, new HardState(3, MemberId.None, false, []), 0, [entry], 1, 0, 1, [])]);
             storage.Log.Close();
             storage.Log.Dispose();
         }
 
         Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }))
             .Message.ShouldContain("belongs to member");
-        NodeIdentity.JoinedBefore(disk, options)!.ClusterId.ShouldBe(0xC1UL);
-        using var again = Open(disk, options);
-        again.Log.Dispose();
-        again.Durable.Entries.ShouldHaveSingleItem();
+        NodeIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        using var reopened = Open(disk, options);
+        reopened.Log.Dispose();
+        reopened.Durable.Entries.ShouldHaveSingleItem();
     }
 
     /// <summary>Crashes the machine at each step of joining a cluster.</summary>
@@ -169,7 +169,7 @@ public sealed class JoinFileTests
         var identity = NodeIdentity.Find(disk, options);
 
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC1UL, new MemberId(0xD4), true));
-        NodeIdentity.JoinedBefore(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        NodeIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
         NodeIdentity.Find(disk, options with { Join = s_join }).Self.Id.ShouldBe(new MemberId(0xD4));
     }
 
@@ -212,8 +212,8 @@ public sealed class JoinFileTests
 
     private static void Reset(SimulatedDisk disk, NodeOptions options)
     {
-        using var stopped = OfflineNodeStore.Open(disk, options);
-        stopped.Reset(() => 0x333);
+        using var offlineStore = OfflineNodeStore.Open(disk, options);
+        offlineStore.Reset(() => 0x333);
     }
 
     private static bool StartsWithin(SimulatedDisk disk, int steps, NodeOptions options)
@@ -241,11 +241,11 @@ public sealed class JoinFileTests
             .Dispose();
     }
 
-    private static void Refused(byte[] bytes)
+    private static void ShouldBeRefused(byte[] bytes)
     {
         var disk = new SimulatedDisk(1);
         disk.CreateDirectory(Home);
-        SegmentFile.Place(disk, Home, JoinFile.Name, bytes).Dispose();
+        SegmentFile.WriteAtomically(disk, Home, JoinFile.Name, bytes).Dispose();
         Should.Throw<StorageDamagedException>(() => JoinFile.Read(disk, Home)).Message.ShouldContain("joined");
     }
 }

@@ -21,7 +21,7 @@ public sealed class LocalFileSystemTests : IDisposable
     [Fact]
     public void A_file_can_be_appended_to_and_read_at_any_offset()
     {
-        using IFile file = _files.Open(At("a"), create: true);
+        using IFile file = _files.Open(GetPath("a"), create: true);
         file.Append("hello "u8);
         file.Append("world"u8);
         file.Flush();
@@ -30,36 +30,36 @@ public sealed class LocalFileSystemTests : IDisposable
         file.Length.ShouldBe(11);
         file.Read(6, read).ShouldBe(5);
         read[..5].ShouldBe("world"u8.ToArray());
-        using IFile again = _files.Open(At("a"), create: false);
+        using IFile again = _files.Open(GetPath("a"), create: false);
         again.Length.ShouldBe(11);
     }
 
     [Fact]
     public void A_missing_file_is_only_created_on_request() =>
-        Should.Throw<FileNotFoundException>(() => _files.Open(At("a"), create: false));
+        Should.Throw<FileNotFoundException>(() => _files.Open(GetPath("a"), create: false));
 
     [Fact]
     public void Files_are_listed_renamed_and_deleted()
     {
         foreach (string name in new[] { "b", "a", "C" })
-            _files.Open(At(name), create: true).Dispose();
-        _files.CreateDirectory(At(Path.Combine("deep", "deeper")));
+            _files.Open(GetPath(name), create: true).Dispose();
+        _files.CreateDirectory(GetPath(Path.Combine("deep", "deeper")));
 
-        _files.Rename(At("b"), At("a"));
-        _files.Delete(At("missing"));
+        _files.Rename(GetPath("b"), GetPath("a"));
+        _files.Delete(GetPath("missing"));
         _files.FlushDirectory(_home);
 
         _files.List(_home).ShouldBe(["C", "a"]);
-        _files.Delete(At("C"));
+        _files.Delete(GetPath("C"));
         _files.List(_home).ShouldBe(["a"]);
-        _files.FreeBytes(_home).ShouldBeGreaterThan(0);
+        _files.GetFreeBytes(_home).ShouldBeGreaterThan(0);
     }
 
     [SkippableFact]
     public void A_missing_directory_cannot_be_flushed()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows cannot flush directories.");
-        Should.Throw<IOException>(() => _files.FlushDirectory(At("missing"))).Message.ShouldContain(At("missing"));
+        Should.Throw<IOException>(() => _files.FlushDirectory(GetPath("missing"))).Message.ShouldContain(GetPath("missing"));
     }
 
     [SkippableFact]
@@ -83,13 +83,13 @@ public sealed class LocalFileSystemTests : IDisposable
     [Fact]
     public void A_lock_has_one_holder_in_a_process()
     {
-        IDisposable? first = _files.TryLock(At("lock"));
+        IDisposable? first = _files.TryLock(GetPath("lock"));
         first.ShouldNotBeNull();
 
-        _files.TryLock(At("lock")).ShouldBeNull();
+        _files.TryLock(GetPath("lock")).ShouldBeNull();
 
         first.Dispose();
-        using IDisposable? again = _files.TryLock(At("lock"));
+        using IDisposable? again = _files.TryLock(GetPath("lock"));
         again.ShouldNotBeNull();
     }
 
@@ -97,26 +97,26 @@ public sealed class LocalFileSystemTests : IDisposable
     public async Task A_lock_has_one_holder_among_all_processes()
     {
         Skip.IfNot(OperatingSystem.IsLinux() && HasTool("flock"), "This test requires the flock command.");
-        using (_files.TryLock(At("lock")))
-            (await LockFromOutside().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(42);
-        (await LockFromOutside().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(0);
+        using (_files.TryLock(GetPath("lock")))
+            (await LockFromAnotherProcessAsync().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(42);
+        (await LockFromAnotherProcessAsync().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(0);
 
         // The other process echoes a byte once it holds the lock. Without --no-fork, a child process would keep the lock after the
         // kill.
-        using Process holder = Start("flock", "--no-fork", At("lock"), "cat");
+        using Process holder = Start("flock", "--no-fork", GetPath("lock"), "cat");
         await holder.StandardInput.WriteAsync('x');
         await holder.StandardInput.FlushAsync();
         (await holder.StandardOutput.BaseStream.ReadAsync(new byte[1]).AsTask().WaitAsync(TimeSpan.FromSeconds(30))).ShouldBe(1);
-        _files.TryLock(At("lock")).ShouldBeNull();
+        _files.TryLock(GetPath("lock")).ShouldBeNull();
         holder.Kill();
         await holder.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(30));
 
-        using IDisposable? taken = _files.TryLock(At("lock"));
+        using IDisposable? taken = _files.TryLock(GetPath("lock"));
         taken.ShouldNotBeNull();
 
-        async Task<int> LockFromOutside()
+        async Task<int> LockFromAnotherProcessAsync()
         {
-            using Process other = Start("flock", "--nonblock", "--conflict-exit-code", "42", At("lock"), "true");
+            using Process other = Start("flock", "--nonblock", "--conflict-exit-code", "42", GetPath("lock"), "true");
             await other.WaitForExitAsync();
             return other.ExitCode;
         }
@@ -142,7 +142,7 @@ public sealed class LocalFileSystemTests : IDisposable
             var script = new GroupScript(1);
             for (int i = 0; i < 20; i++)
             {
-                Persist[] batch = [script.Next(3, commandBytes: 40, newTerm: i % 5 == 0)];
+                PersistRequest[] batch = [script.Next(3, commandBytes: 40, newTerm: i % 5 == 0)];
                 log.Write(batch);
                 model.Add(batch);
                 log.Flush();
@@ -237,10 +237,10 @@ public sealed class LocalFileSystemTests : IDisposable
     private static Process Start(string command, params string[] arguments) =>
         Process.Start(new ProcessStartInfo(command, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
 
-    private string At(string name) => Path.Combine(_home, name);
+    private string GetPath(string name) => Path.Combine(_home, name);
 
     private DataDirectory OpenHome() => DataDirectory.Open(
-        _files, At("node"), 0xC1, new MemberId(0xA1), "n1", () => BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()));
+        _files, GetPath("node"), 0xC1, new MemberId(0xA1), "n1", () => BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()));
 
     private WriteAheadLog OpenLog(DataDirectory home, out RecoveredLog recovered) => WriteAheadLog.Open(
         _files, home.LogDirectory, LogRig.Options with { Incarnation = home.Incarnation, SegmentSizeBytes = 1024 }, out recovered);

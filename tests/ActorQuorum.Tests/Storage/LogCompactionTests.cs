@@ -18,13 +18,13 @@ public sealed class LogCompactionTests
     [Fact]
     public void Entries_before_the_base_are_no_longer_returned()
     {
-        using (WriteAheadLog log = Filled(10))
+        using (WriteAheadLog log = CreateLog(10))
         {
             _rig.Write(log, _one.Rebase(7));
             log.Flush();
         }
 
-        using WriteAheadLog again = Open(out RecoveredLog recovered);
+        using WriteAheadLog reopened = Open(out RecoveredLog recovered);
         recovered.Groups[1].Base.ShouldBe(new LogPosition(7, 1));
         recovered.Groups[1].Entries.Select(entry => entry.Index).ShouldBe([8, 9, 10]);
         LogModel.Text(recovered).ShouldBe(_rig.Model.After(_rig.Model.Count));
@@ -33,49 +33,49 @@ public sealed class LogCompactionTests
     [Fact]
     public void A_segment_is_deleted_when_snapshots_of_all_groups_replace_it()
     {
-        using WriteAheadLog log = Filled(100, both: true);
+        using WriteAheadLog log = CreateLog(100, both: true);
         int before = _rig.Disk.FilesUnder(LogRig.Directory).Count;
         long size = log.SizeBytes;
         _rig.Write(log, _one.Rebase(90));
         log.Flush();
-        log.TakeTrim().ShouldBeNull("the other group still needs the segments");
+        log.TakeTrimJob().ShouldBeNull("the other group still needs the segments");
 
         _rig.Write(log, _two.Rebase(50));
-        log.TakeTrim().ShouldBeNull("the base is not durable yet");
+        log.TakeTrimJob().ShouldBeNull("the base is not durable yet");
         log.Flush();
-        log.TakeTrim().ShouldNotBeNull().Invoke();
+        log.TakeTrimJob().ShouldNotBeNull().Invoke();
 
-        var left = _rig.Disk.FilesUnder(LogRig.Directory);
-        left.Count.ShouldBeInRange(3, before * 2 / 3);
-        log.SizeBytes.ShouldBe(left.Sum(file => file.Length));
+        var remaining = _rig.Disk.FilesUnder(LogRig.Directory);
+        remaining.Count.ShouldBeInRange(3, before * 2 / 3);
+        log.SizeBytes.ShouldBe(remaining.Sum(file => file.Length));
         log.SizeBytes.ShouldBeLessThan(size);
-        log.TakeTrim().ShouldBeNull();
-        Recovered();
+        log.TakeTrimJob().ShouldBeNull();
+        ShouldRecover();
     }
 
     [Fact]
     public void A_log_that_starts_with_a_later_segment_continues_normally()
     {
-        using (WriteAheadLog log = Filled(100))
+        using (WriteAheadLog log = CreateLog(100))
         {
             _rig.Write(log, _one.Rebase(60));
             log.Flush();
-            log.TakeTrim().ShouldNotBeNull().Invoke();
+            log.TakeTrimJob().ShouldNotBeNull().Invoke();
             _rig.Write(log, _one.Next(3, newTerm: true), _one.Next(4, newTerm: true, truncateFrom: 80));
             log.Flush();
         }
 
-        using (WriteAheadLog again = Open(out RecoveredLog recovered))
+        using (WriteAheadLog reopened = Open(out RecoveredLog recovered))
         {
             LogModel.Text(recovered).ShouldBe(_rig.Model.After(_rig.Model.Count));
             recovered.Groups[1].State.Term.ShouldBe(3);
-            _rig.Write(again, _one.Next(60));
-            _rig.Write(again, _one.Rebase(100, 3));
-            again.Flush();
-            again.TakeTrim().ShouldNotBeNull().Invoke();
+            _rig.Write(reopened, _one.Next(60));
+            _rig.Write(reopened, _one.Rebase(100, 3));
+            reopened.Flush();
+            reopened.TakeTrimJob().ShouldNotBeNull().Invoke();
         }
 
-        Recovered();
+        ShouldRecover();
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public sealed class LogCompactionTests
     {
         // Regression test for a bug found with seed 1795212084182 and five nodes. A new leader truncated a node's log across a
         // segment boundary, and the node later rejected its own log.
-        using (WriteAheadLog log = Filled(60))
+        using (WriteAheadLog log = CreateLog(60))
         {
             var segments = _rig.Disk.FilesUnder(LogRig.Directory).Count;
             while (_rig.Disk.FilesUnder(LogRig.Directory).Count == segments)
@@ -95,29 +95,29 @@ public sealed class LogCompactionTests
             log.Flush();
             _rig.Write(log, _one.Rebase(end, 2));
             log.Flush();
-            log.TakeTrim().ShouldNotBeNull().Invoke();
+            log.TakeTrimJob().ShouldNotBeNull().Invoke();
             _rig.Disk.FilesUnder(LogRig.Directory)
-                .ShouldNotContain(file => file.Path == LogRig.PathOf(segments), "the segment with the truncated entries is deleted");
+                .ShouldNotContain(file => file.Path == LogRig.GetPath(segments), "the segment with the truncated entries is deleted");
         }
 
-        Recovered();
+        ShouldRecover();
     }
 
     [Fact]
     public void After_a_reset_the_log_continues_at_the_new_position()
     {
-        using (WriteAheadLog log = Filled(40))
+        using (WriteAheadLog log = CreateLog(40))
         {
             _rig.Write(log, _one.Next(0, newTerm: true), _one.Reset(500, 2));
             log.Flush();
             _rig.Write(log, _one.Next(2));
             log.Flush();
-            log.TakeTrim().ShouldNotBeNull().Invoke();
+            log.TakeTrimJob().ShouldNotBeNull().Invoke();
             _rig.Disk.FilesUnder(LogRig.Directory).Count.ShouldBe(1, "only the segment that the reset started is needed");
         }
 
-        Recovered();
-        using WriteAheadLog again = Open(out RecoveredLog recovered);
+        ShouldRecover();
+        using WriteAheadLog reopened = Open(out RecoveredLog recovered);
         recovered.Groups[1].Entries.Select(entry => entry.Index).ShouldBe([501, 502]);
     }
 
@@ -125,19 +125,19 @@ public sealed class LogCompactionTests
     [InlineData(11, 1, false, "a base at entry 11, but the log has the entries 1 to 10")]
     [InlineData(5, 2, false, "a base of term 2 at entry 5, which has term 1")]
     [InlineData(500, 2, true, "after entry 500 of term 2, but the node's term is 1")]
-    public void An_invalid_base_is_refused_before_anything_is_written(long index, long term, bool isReset, string why)
+    public void An_invalid_base_is_refused_before_anything_is_written(long index, long term, bool isReset, string message)
     {
-        using WriteAheadLog log = Filled(10);
-        byte[] before = _rig.Disk.Bytes(LogRig.PathOf(1));
-        var persist = new Persist(1, null, 0, [], isReset ? index : 10, 0, 99, []) { Base = new LogBase(index, term, isReset) };
-        Should.Throw<InvalidOperationException>(() => log.Write([persist])).Message.ShouldContain(why);
-        _rig.Disk.Bytes(LogRig.PathOf(1)).ShouldBe(before);
+        using WriteAheadLog log = CreateLog(10);
+        byte[] before = _rig.Disk.Bytes(LogRig.GetPath(1));
+        var persist = new PersistRequest(1, null, 0, [], isReset ? index : 10, 0, 99, []) { Base = new LogBase(index, term, isReset) };
+        Should.Throw<InvalidOperationException>(() => log.Write([persist])).Message.ShouldContain(message);
+        _rig.Disk.Bytes(LogRig.GetPath(1)).ShouldBe(before);
     }
 
     [Fact]
     public void A_truncation_below_the_base_is_refused()
     {
-        using WriteAheadLog log = Filled(10);
+        using WriteAheadLog log = CreateLog(10);
         log.Write([_one.Rebase(6)]);
         Should.Throw<InvalidOperationException>(() => log.Write([_one.Next(1, newTerm: true, truncateFrom: 6)]))
             .Message.ShouldContain("from entry 6 on, but a snapshot has replaced");
@@ -146,10 +146,10 @@ public sealed class LogCompactionTests
     [Fact]
     public void A_gap_between_segments_and_a_first_segment_without_its_position_are_refused()
     {
-        Filled(100).Dispose();
+        CreateLog(100).Dispose();
         var image = _rig.Disk.Image();
-        var first = LogRig.PathOf(1);
-        var second = LogRig.PathOf(2);
+        var first = LogRig.GetPath(1);
+        var second = LogRig.GetPath(2);
 
         var gap = SimulatedDisk.Restore(1, image.Where(file => file.Key != second).ToDictionary());
         Should.Throw<StorageDamagedException>(() => LogRig.Open(gap, out _)).File.ShouldBe(second);
@@ -169,7 +169,7 @@ public sealed class LogCompactionTests
     {
         using (WriteAheadLog log = Open(out _))
         {
-            _rig.Write(log, _one.Next(1), new Persist(2, null, 0, [], 0, 0, 1, []));
+            _rig.Write(log, _one.Next(1), new PersistRequest(2, null, 0, [], 0, 0, 1, []));
             for (int i = 0; i < 30; i++)
                 _rig.Write(log, _one.Next(1));
             log.Flush();
@@ -182,7 +182,7 @@ public sealed class LogCompactionTests
     [Fact]
     public void A_segment_with_a_wrong_position_is_refused()
     {
-        var tail = new GroupReplay(mayBegin: false);
+        var tail = new GroupReplay(isPrefixDeleted: false);
         var buffer = new RecordBuffer();
         buffer.Add(1, PositionKind.SegmentBegins, new LogPosition(5, 1));
         ActorQuorum.Log.Record.TryRead(buffer.Bytes, 0, 0, out ActorQuorum.Log.Record record).ShouldBeNull();
@@ -197,7 +197,7 @@ public sealed class LogCompactionTests
         {
             foreach (CrashMode mode in Enum.GetValues<CrashMode>())
             {
-                if (!DiesAfter(steps, mode))
+                if (!CrashesAfter(steps, mode))
                 {
                     steps.ShouldBeGreaterThan(40);
                     return;
@@ -206,13 +206,13 @@ public sealed class LogCompactionTests
         }
     }
 
-    private static bool DiesAfter(int steps, CrashMode mode)
+    private static bool CrashesAfter(int steps, CrashMode mode)
     {
         var rig = new LogRig { Disk = new SimulatedDisk((ulong)steps) };
         WriteAheadLog log = LogRig.Open(rig.Disk, out _, SegmentBytes);
         var script = new GroupScript(1);
         int flushed = 0;
-        bool isDead = false;
+        bool hasCrashed = false;
         rig.Disk.LosePowerAfter(steps);
         try
         {
@@ -225,25 +225,25 @@ public sealed class LogCompactionTests
                     Write(script.Reset(100, 2));
                 log.Flush();
                 flushed = rig.Model.Count;
-                log.TakeTrim()?.Invoke();
+                log.TakeTrimJob()?.Invoke();
             }
         }
         catch (IOException)
         {
-            isDead = true;
+            hasCrashed = true;
         }
 
         log.Dispose();
         rig.Disk.Crash(mode);
-        using WriteAheadLog again = LogRig.Open(rig.Disk, out RecoveredLog recovered, SegmentBytes);
+        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered, SegmentBytes);
         string text = LogModel.Text(recovered);
         int count = rig.Model.Count;
         while (count > flushed && rig.Model.After(count) != text)
             count--;
         text.ShouldBe(rig.Model.After(count), $"{flushed} of {rig.Model.Count} records were flushed; {steps} steps, {mode}");
-        return isDead;
+        return hasCrashed;
 
-        void Write(Persist persist)
+        void Write(PersistRequest persist)
         {
             // Update the model first, because a failed write may still reach the disk in part.
             rig.Model.Add([persist]);
@@ -253,7 +253,7 @@ public sealed class LogCompactionTests
 
     private WriteAheadLog Open(out RecoveredLog recovered) => LogRig.Open(_rig.Disk, out recovered, SegmentBytes);
 
-    private WriteAheadLog Filled(int entries, bool both = false)
+    private WriteAheadLog CreateLog(int entries, bool both = false)
     {
         WriteAheadLog log = Open(out _);
         for (int i = 0; i < entries; i++)
@@ -267,7 +267,7 @@ public sealed class LogCompactionTests
         return log;
     }
 
-    private void Recovered()
+    private void ShouldRecover()
     {
         SimulatedDisk copy = SimulatedDisk.Restore(1, _rig.Disk.Image());
         LogRig.Open(copy, out RecoveredLog recovered, SegmentBytes).Dispose();

@@ -13,14 +13,14 @@ internal sealed class LogModel
 
     public int Count => _records.Count;
 
-    public void Add(IEnumerable<Persist> batch)
+    public void Add(IEnumerable<PersistRequest> batch)
     {
-        foreach (Persist persist in batch)
+        foreach (PersistRequest persist in batch)
         {
             if (persist.State is { } state)
                 Record(persist.Group, group => group.State = state);
-            if (persist.Base is { } place)
-                Record(persist.Group, group => group.Rebase(place));
+            if (persist.Base is { } position)
+                Record(persist.Group, group => group.Rebase(position));
             if (persist.TruncateFrom != 0)
                 Record(persist.Group, group => group.Entries.RemoveAll(entry => entry.Index >= persist.TruncateFrom));
             foreach (Entry entry in persist.Entries)
@@ -38,7 +38,7 @@ internal sealed class LogModel
     }
 
     /// <summary>Keeps the first <paramref name="count"/> records and drops the rest, which were lost in a crash.</summary>
-    public void Forget(int count) => _records.RemoveRange(count, _records.Count - count);
+    public void Truncate(int count) => _records.RemoveRange(count, _records.Count - count);
 
     /// <summary>Formats a recovered log in the same way as <see cref="After"/>.</summary>
     public static string Text(RecoveredLog log) =>
@@ -47,11 +47,11 @@ internal sealed class LogModel
     private static string Text(IEnumerable<(int Group, HardState State, LogPosition Base, IReadOnlyList<Entry> Entries)> groups)
     {
         var text = new StringBuilder();
-        foreach ((int group, HardState state, LogPosition place, IReadOnlyList<Entry> entries) in groups)
+        foreach ((int group, HardState state, LogPosition position, IReadOnlyList<Entry> entries) in groups)
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"group {group}: {state.Term} {state.Vote} {state.Proven} behind {place.Index}/{place.Term}");
+                $"group {group}: {state.Term} {state.Vote} {state.Proven} behind {position.Index}/{position.Term}");
             foreach (Voter member in state.Founding)
                 text.Append(CultureInfo.InvariantCulture, $" {member.Id}={member.Incarnation}");
             foreach (Entry entry in entries)
@@ -81,10 +81,10 @@ internal sealed class LogModel
 
         public LogPosition Base { get; private set; }
 
-        public void Rebase(LogBase place)
+        public void Rebase(LogBase position)
         {
-            Base = new LogPosition(place.Index, place.Term);
-            Entries.RemoveAll(entry => place.IsReset || entry.Index <= place.Index);
+            Base = new LogPosition(position.Index, position.Term);
+            Entries.RemoveAll(entry => position.IsReset || entry.Index <= position.Index);
         }
     }
 }

@@ -18,12 +18,12 @@ internal sealed class LogRig
 
     public LogModel Model { get; } = new();
 
-    public static string PathOf(long segment) => Path.Combine(Directory, SegmentHeader.NameOf(segment));
+    public static string GetPath(long segment) => Path.Combine(Directory, SegmentHeader.GetFileName(segment));
 
     public static WriteAheadLog Open(IFileSystem files, out RecoveredLog recovered, long segmentSizeBytes = 1 << 20) =>
         WriteAheadLog.Open(files, Directory, Options with { SegmentSizeBytes = segmentSizeBytes }, out recovered);
 
-    public void Write(ILogStore log, params Persist[] batch)
+    public void Write(ILogStore log, params PersistRequest[] batch)
     {
         log.Write(batch);
         Model.Add(batch);
@@ -49,8 +49,8 @@ internal sealed class LogRig
         if (mark)
         {
             // The second call has nothing to mark.
-            log.Mark();
-            log.Mark();
+            log.WriteSyncMark();
+            log.WriteSyncMark();
             log.Flush();
         }
 

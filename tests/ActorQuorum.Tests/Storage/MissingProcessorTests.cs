@@ -20,7 +20,7 @@ public sealed class MissingProcessorTests
         Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
     };
 
-    private static readonly ClusterIdentity s_identity = ClusterIdentity.Of(s_options);
+    private static readonly ClusterIdentity s_identity = ClusterIdentity.Create(s_options);
     private readonly SimulatedDisk _disk = new(1);
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class MissingProcessorTests
         {
             var damaged = new Entry(1, 1, EntryKind.Command, new byte[] { 1, 6, 0x0A, 200 });
             var noop = new Entry(2, 1, EntryKind.Noop, ProcessFields.Encode("lost", default));
-            storage.Log.Write([new Persist(0, HardState.Initial with { Term = 1 }, 0, [damaged, noop], 2, 0, 1, [])]);
+            storage.Log.Write([new PersistRequest(0, HardState.Initial with { Term = 1 }, 0, [damaged, noop], 2, 0, 1, [])]);
             storage.Log.Flush();
             storage.Log.Dispose();
         }
@@ -70,7 +70,7 @@ public sealed class MissingProcessorTests
     [Fact]
     public void The_number_of_names_in_the_error_is_limited()
     {
-        Write([.. Enumerable.Range(0, ProcessorSet.CountLimit + 9).Select(i => $"p{i}")]);
+        Write([.. Enumerable.Range(0, ProcessorSet.MaxCount + 9).Select(i => $"p{i}")]);
         var refusal = Should.Throw<DataDirectoryException>(() => Start()).Message;
         refusal.ShouldContain("'p255' (entry 256).");
         refusal.ShouldNotContain("'p256'");
@@ -80,7 +80,7 @@ public sealed class MissingProcessorTests
     {
         using var storage = Open();
         Entry[] entries = [.. processors.Select((name, i) => new Entry(i + 1, 1, EntryKind.Command, ProcessFields.Encode(name, default)))];
-        storage.Log.Write([new Persist(0, HardState.Initial with { Term = 1 }, 0, [.. entries], entries.Length, 0, 1, [])]);
+        storage.Log.Write([new PersistRequest(0, HardState.Initial with { Term = 1 }, 0, [.. entries], entries.Length, 0, 1, [])]);
         storage.Log.Flush();
         storage.Log.Dispose();
     }

@@ -23,7 +23,7 @@ internal sealed class NodeStorageRig
     {
         Disk = disk;
         Start();
-        Persist(new Persist(0, new HardState(1, new MemberId(7), true, []), 0, [], 0, 0, 0, []));
+        Persist(new PersistRequest(0, new HardState(1, new MemberId(7), true, []), 0, [], 0, 0, 0, []));
     }
 
     public NodeStorageRig(SimulatedDisk disk, NodeStorageRig before)
@@ -71,7 +71,7 @@ internal sealed class NodeStorageRig
         }
     }
 
-    public void Die(CrashMode mode = CrashMode.LoseUnsynced)
+    public void Crash(CrashMode mode = CrashMode.LoseUnsynced)
     {
         Storage?.Log.Dispose();
         Storage?.Dispose();
@@ -80,13 +80,13 @@ internal sealed class NodeStorageRig
 
     public void Write(int entries)
     {
-        var made = ImmutableArray.CreateBuilder<Entry>();
+        var builder = ImmutableArray.CreateBuilder<Entry>();
         for (int i = 0; i < entries; i++)
-            made.Add(EntryAt(_lastIndex + 1 + i));
-        Persist(new Persist(0, null, 0, made.ToImmutable(), _lastIndex + entries, 0, 0, []));
+            builder.Add(EntryAt(_lastIndex + 1 + i));
+        Persist(new PersistRequest(0, null, 0, builder.ToImmutable(), _lastIndex + entries, 0, 0, []));
         _lastIndex += entries;
         _flushedIndex = _lastIndex;
-        foreach (Entry entry in made)
+        foreach (Entry entry in builder)
             Machine.Apply(entry.Index, entry.Payload);
     }
 
@@ -99,8 +99,8 @@ internal sealed class NodeStorageRig
 
     public void Compact(int trailing)
     {
-        Persist(new Persist(0, null, 0, [], _lastIndex, 0, 0, []) { Base = new LogBase(_maxSnapshot - trailing, _term, IsReset: false) });
-        Storage.Log.TakeTrim()?.Invoke();
+        Persist(new PersistRequest(0, null, 0, [], _lastIndex, 0, 0, []) { Base = new LogBase(_maxSnapshot - trailing, _term, IsReset: false) });
+        Storage.Log.TakeTrimJob()?.Invoke();
     }
 
     /// <summary>Installs a snapshot from a leader. Without <paramref name="isReset"/>, the next start must reset the log.</summary>
@@ -114,35 +114,35 @@ internal sealed class NodeStorageRig
         if (!isReset)
             return;
         _term = 3;
-        Persist(new Persist(0, new HardState(3, MemberId.None, true, []), 0, [], index, 0, 0, [])
+        Persist(new PersistRequest(0, new HardState(3, MemberId.None, true, []), 0, [], index, 0, 0, [])
         {
             Base = new LogBase(index, 3, IsReset: true),
         });
         _lastIndex = index;
         Machine = leader;
         Storage.Snapshots!.DeleteOlder();
-        Storage.Log.TakeTrim()?.Invoke();
+        Storage.Log.TakeTrimJob()?.Invoke();
     }
 
-    public void CheckNothingIsLost(string when)
+    public void CheckNothingIsLost(string context)
     {
         long snapshot = Durable.Snapshot.Index;
         long last = Durable.Base.Index + Durable.Entries.Count;
-        last.ShouldBeGreaterThanOrEqualTo(_flushedIndex, when);
-        snapshot.ShouldBeGreaterThanOrEqualTo(Durable.Base.Index, when);
+        last.ShouldBeGreaterThanOrEqualTo(_flushedIndex, context);
+        snapshot.ShouldBeGreaterThanOrEqualTo(Durable.Base.Index, context);
         foreach (Entry entry in Durable.Entries.Where(entry => entry.Index > snapshot))
             Machine.Apply(entry.Index, entry.Payload);
         var model = new KeyValueStore();
         for (long at = 1; at <= last; at++)
             model.Apply(at, EntryAt(at).Payload);
-        SnapshotRig.Digest(Machine).ShouldBe(SnapshotRig.Digest(model), when);
+        SnapshotRig.Digest(Machine).ShouldBe(SnapshotRig.Digest(model), context);
         if (_receivedIndex > 0)
-            Durable.State.Term.ShouldBe(3, when);
+            Durable.State.Term.ShouldBe(3, context);
     }
 
     private Entry EntryAt(long index) => new(index, _term, EntryKind.Command, SnapshotRig.Put($"key{index}", $"value{index}"));
 
-    private void Persist(Persist persist)
+    private void Persist(PersistRequest persist)
     {
         Storage.Log.Write([persist]);
         Storage.Log.Flush();

@@ -27,18 +27,18 @@ public sealed class OfflineNodeStoreTests
         Log = new() { SegmentSizeBytes = SegmentBytes },
     };
 
-    private static readonly ClusterIdentity s_configured = ClusterIdentity.Of(s_options);
+    private static readonly ClusterIdentity s_configured = ClusterIdentity.Create(s_options);
 
     [Fact]
     public void A_solo_node_keeps_only_its_data()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
         {
-            OfflineNodeStore.StoredState held = node.Read();
-            (held.LastIndex, held.LastTerm, held.CommittedIndex, held.Term).ShouldBe((9, 4, 5, 6));
-            IdentityFile identity = node.MakeSolo(held, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
-            (identity.ClusterId, identity.Incarnation, identity.ConfiguredAs, identity.Era)
+            OfflineNodeStore.StoredState stored = node.Read();
+            (stored.LastIndex, stored.LastTerm, stored.CommittedIndex, stored.Term).ShouldBe((9, 4, 5, 6));
+            IdentityFile identity = node.MakeSolo(stored, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            (identity.ClusterId, identity.Incarnation, identity.ConfiguredClusterId, identity.Era)
                 .ShouldBe((0xA10EUL, 0x222UL, s_configured.ClusterId, 1));
         }
 
@@ -54,8 +54,8 @@ public sealed class OfflineNodeStoreTests
         (last.Index, last.Term, last.Kind).ShouldBe((10, 7, EntryKind.Configuration));
         foreach (Membership membership in (Membership[])[storage.Durable.Snapshot.Membership, Membership.Decode(last.Payload.Span)])
         {
-            ClusterMember alone = membership.Members.ShouldHaveSingleItem();
-            (alone.Id, alone.Incarnation, alone.IsVoter, alone.Contact.Peer).ShouldBe((s_configured.Self.Id, 0x222UL, true, "h1:1"));
+            ClusterMember solo = membership.Members.ShouldHaveSingleItem();
+            (solo.Id, solo.Incarnation, solo.IsVoter, solo.Contact.Peer).ShouldBe((s_configured.Self.Id, 0x222UL, true, "h1:1"));
         }
 
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty("the old files are deleted");
@@ -65,7 +65,7 @@ public sealed class OfflineNodeStoreTests
     [Fact]
     public void A_reset_node_keeps_only_its_id()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.Reset(() => 0x333);
 
@@ -80,7 +80,7 @@ public sealed class OfflineNodeStoreTests
     [Fact]
     public void A_solo_node_returns_to_its_configured_cluster_after_a_reset()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
@@ -98,14 +98,14 @@ public sealed class OfflineNodeStoreTests
     [InlineData(false)]
     public void A_crash_at_any_step_leaves_the_old_node_or_the_new_one(bool isReset)
     {
-        IReadOnlyDictionary<string, byte[]> image = Filled().Image();
+        IReadOnlyDictionary<string, byte[]> image = CreateDisk().Image();
         (int before, int after) = (0, 0);
         for (int steps = 0; ; steps++)
         {
             foreach (CrashMode mode in Enum.GetValues<CrashMode>())
             {
                 SimulatedDisk disk = SimulatedDisk.Restore((ulong)steps + 1, image);
-                bool isDone = DiesWithin(disk, steps, isReset);
+                bool isDone = CompletesWithin(disk, steps, isReset);
                 disk.Crash(mode);
                 using NodeStorage storage = Open(disk, out KeyValueStore machine);
                 bool isNew = storage.Incarnation == 0x222;
@@ -129,7 +129,7 @@ public sealed class OfflineNodeStoreTests
     [Fact]
     public void A_directory_that_is_in_use_or_empty_or_belongs_to_another_node_is_refused()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (DataDirectory.Open(disk, Home, s_configured.ClusterId, s_configured.Self.Id, "n1", () => 1))
             Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Open(disk, s_options))
                 .Message.ShouldContain("in use by another process");
@@ -152,7 +152,7 @@ public sealed class OfflineNodeStoreTests
     public void A_command_for_an_unknown_processor_is_kept()
     {
         byte[] command = ProcessFields.Encode("of-the-app", default).ToArray();
-        SimulatedDisk disk = Filled(command);
+        SimulatedDisk disk = CreateDisk(command);
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
 
@@ -164,11 +164,11 @@ public sealed class OfflineNodeStoreTests
     [Fact]
     public void A_log_of_many_segments_after_a_snapshot_is_kept()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (NodeStorage storage = Open(disk, out _, isClosed: false))
         {
-            storage.Log.Write([new Persist(0, null, 0, [], 9, 0, 3, []) { Base = new LogBase(3, 4, IsReset: false) }]);
-            storage.Log.Write([new Persist(0, null, 0, [.. Enumerable.Range(10, 100).Select(LargeAt)], 109, 0, 4, [])]);
+            storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 3, []) { Base = new LogBase(3, 4, IsReset: false) }]);
+            storage.Log.Write([new PersistRequest(0, null, 0, [.. Enumerable.Range(10, 100).Select(LargeAt)], 109, 0, 4, [])]);
             storage.Log.Flush();
             storage.Log.Dispose();
         }
@@ -176,10 +176,10 @@ public sealed class OfflineNodeStoreTests
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
 
-        using NodeStorage alone = Open(disk, out KeyValueStore machine);
-        alone.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
-        (alone.Durable.Snapshot.Index, alone.Durable.LastIndex, alone.Durable.LastTerm).ShouldBe((5, 110, 7));
-        alone.Durable.Entries.SkipLast(1).Select(Text).ShouldBe(
+        using NodeStorage solo = Open(disk, out KeyValueStore machine);
+        solo.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
+        (solo.Durable.Snapshot.Index, solo.Durable.LastIndex, solo.Durable.LastTerm).ShouldBe((5, 110, 7));
+        solo.Durable.Entries.SkipLast(1).Select(Text).ShouldBe(
         [
             .. Enumerable.Range(4, 6).Select(index => Text(EntryAt(index))),
             .. Enumerable.Range(10, 100).Select(index => Text(LargeAt(index))),
@@ -191,12 +191,12 @@ public sealed class OfflineNodeStoreTests
     [Fact]
     public void A_node_without_a_snapshot_goes_solo_with_its_log()
     {
-        SimulatedDisk disk = Filled(withSnapshot: false);
+        SimulatedDisk disk = CreateDisk(withSnapshot: false);
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
         {
-            OfflineNodeStore.StoredState held = node.Read();
-            (held.LastIndex, held.CommittedIndex).ShouldBe((9, 0));
-            node.MakeSolo(held, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            OfflineNodeStore.StoredState stored = node.Read();
+            (stored.LastIndex, stored.CommittedIndex).ShouldBe((9, 0));
+            node.MakeSolo(stored, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
         }
 
         using NodeStorage storage = Open(disk, out _);
@@ -210,7 +210,7 @@ public sealed class OfflineNodeStoreTests
         var disk = new SimulatedDisk(1);
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
 
-        (SnapshotHead head, IdentityFile identity) = OfflineNodeStore.Restore(
+        (SnapshotHeader head, IdentityFile identity) = OfflineNodeStore.Restore(
             disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
             () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
         (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
@@ -234,16 +234,16 @@ public sealed class OfflineNodeStoreTests
     [InlineData("data/snapshots/0000000000000005.snap")]
     [InlineData("data/joined")]
     [InlineData("data/notes.txt")]
-    public void A_snapshot_is_not_restored_over_leftover_files(string left)
+    public void A_snapshot_is_not_restored_over_leftover_files(string leftover)
     {
-        var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [left] = [1, 2, 3] });
+        var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [leftover] = [1, 2, 3] });
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
 
         Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Restore(
                 disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
                 () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is not empty");
-        disk.Bytes(left).ToArray().ShouldBe([1, 2, 3]);
+        disk.Bytes(leftover).ToArray().ShouldBe([1, 2, 3]);
         disk.List(Home).ShouldNotContain(IdentityFile.Name);
     }
 
@@ -259,7 +259,7 @@ public sealed class OfflineNodeStoreTests
         disk.FilesUnder(Home).ShouldBeEmpty();
     }
 
-    private static bool DiesWithin(SimulatedDisk disk, int steps, bool isReset)
+    private static bool CompletesWithin(SimulatedDisk disk, int steps, bool isReset)
     {
         disk.LosePowerAfter(steps);
         try
@@ -288,14 +288,14 @@ public sealed class OfflineNodeStoreTests
     }
 
     /// <summary>A node in term 6 with a snapshot up to entry 5, followed by four entries.</summary>
-    private static SimulatedDisk Filled(ReadOnlyMemory<byte>? last = null, bool withSnapshot = true)
+    private static SimulatedDisk CreateDisk(ReadOnlyMemory<byte>? last = null, bool withSnapshot = true)
     {
         var disk = new SimulatedDisk(1);
         NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
         Entry lastEntry = last is { } payload ? EntryAt(9) with { Payload = payload } : EntryAt(9);
-        storage.Log.Write([new Persist(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), lastEntry], 9, 0, 1, [])]);
-        storage.Log.Write([new Persist(0, state with { Term = 6 }, 0, [], 9, 0, 2, [])]);
+        storage.Log.Write([new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), lastEntry], 9, 0, 1, [])]);
+        storage.Log.Write([new PersistRequest(0, state with { Term = 6 }, 0, [], 9, 0, 2, [])]);
         storage.Log.Flush();
         if (withSnapshot)
             SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(5, term: 4, storage.ClusterId), Expected(5));

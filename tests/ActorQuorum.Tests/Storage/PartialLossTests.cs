@@ -25,22 +25,22 @@ public sealed class PartialLossTests
         Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
     };
 
-    private static readonly ClusterIdentity s_configured = ClusterIdentity.Of(s_options);
+    private static readonly ClusterIdentity s_configured = ClusterIdentity.Create(s_options);
 
     [Theory]
     [InlineData(0, "data in log and snapshots,")]
     [InlineData(1, "data in log-1 and snapshots-1,")]
     [InlineData(2, "data in log-2 and snapshots-2,")]
     [InlineData(3, "data in log-3 and snapshots-3,")]
-    public void A_node_with_data_does_not_start_without_its_identity(int era, string lies)
+    public void A_node_with_data_does_not_start_without_its_identity(int era, string expected)
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         for (int i = 0; i < era; i++) MakeSolo(disk);
         disk.Delete(s_identityPath);
 
-        string message = RefusesAndKeepsAll(disk, () => Open(disk));
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
 
-        message.ShouldContain(lies);
+        message.ShouldContain(expected);
         message.ShouldContain($"the file {s_identityPath} is missing");
         message.ShouldContain("move the whole directory away");
     }
@@ -48,64 +48,64 @@ public sealed class PartialLossTests
     [Fact]
     public void A_reset_node_does_not_start_without_its_identity()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.Reset(() => 0x333);
         disk.Delete(s_identityPath);
 
-        RefusesAndKeepsAll(disk, () => Open(disk)).ShouldContain("data in log-1,");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in log-1,");
     }
 
     [Fact]
     public void A_node_with_snapshots_does_not_start_without_identity_and_log()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         disk.Delete(s_identityPath);
         foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log"))) disk.Delete(path);
 
-        RefusesAndKeepsAll(disk, () => Open(disk)).ShouldContain("data in snapshots,");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in snapshots,");
     }
 
     [Fact]
     public void A_node_with_data_does_not_join_a_cluster_without_its_identity()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         MakeSolo(disk);
         disk.Delete(s_identityPath);
         var join = new ClusterJoin(0xC1, new MemberId(7), [new(new(8), "n8", "h8:1", "h8:2")]);
 
-        RefusesAndKeepsAll(disk, () => NodeIdentity.Find(disk, s_options with { Join = join }))
+        ShouldRefuseWithoutChanges(disk, () => NodeIdentity.Find(disk, s_options with { Join = join }))
             .ShouldContain("data in log-1 and snapshots-1,");
     }
 
     [Fact]
     public void A_node_does_not_start_if_its_identity_is_older_than_its_data()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         byte[] older = disk.Bytes(s_identityPath).ToArray();
         MakeSolo(disk);
         disk = SimulatedDisk.Restore(2, new Dictionary<string, byte[]>(disk.Image()) { [s_identityPath] = older });
 
-        string message = RefusesAndKeepsAll(disk, () => Open(disk));
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
         message.ShouldContain("log has no log");
         message.ShouldContain("log-1 and snapshots-1 contain data");
-        RefusesAndKeepsAll(disk, () => OfflineNodeStore.Open(disk, s_options)).ShouldContain("log-1 and snapshots-1 contain data");
+        ShouldRefuseWithoutChanges(disk, () => OfflineNodeStore.Open(disk, s_options)).ShouldContain("log-1 and snapshots-1 contain data");
     }
 
     [Fact]
     public void A_node_does_not_start_without_the_log_of_its_era()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         MakeSolo(disk);
         foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log-1"))) disk.Delete(path);
 
-        RefusesAndKeepsAll(disk, () => Open(disk)).ShouldContain("log-1 has no log");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("log-1 has no log");
     }
 
     [Fact]
     public void The_identity_decides_which_of_two_eras_is_used()
     {
-        SimulatedDisk disk = Filled();
+        SimulatedDisk disk = CreateDisk();
         var before = disk.Image();
         MakeSolo(disk);
         var both = new Dictionary<string, byte[]>(before);
@@ -123,14 +123,14 @@ public sealed class PartialLossTests
     {
         var disk = new SimulatedDisk(1);
         disk.CreateDirectory(Home);
-        DataDirectory.Take(disk, Home).Dispose();
+        DataDirectory.AcquireLock(disk, Home).Dispose();
 
         using NodeStorage storage = Open(disk);
 
         storage.Durable.State.ShouldBe(HardState.Initial);
     }
 
-    private static string RefusesAndKeepsAll(SimulatedDisk disk, Action start)
+    private static string ShouldRefuseWithoutChanges(SimulatedDisk disk, Action start)
     {
         var before = disk.Image().Where(IsData).ToDictionary();
         string message = Should.Throw<DataDirectoryException>(start).Message;
@@ -156,14 +156,14 @@ public sealed class PartialLossTests
     }
 
     /// <summary>A node with nine entries and a snapshot of the first five.</summary>
-    private static SimulatedDisk Filled()
+    private static SimulatedDisk CreateDisk()
     {
         var disk = new SimulatedDisk(1);
         using NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
         Entry[] entries =
             [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];
-        storage.Log.Write([new Persist(0, state, 0, [.. entries], 9, 0, 1, [])]);
+        storage.Log.Write([new PersistRequest(0, state, 0, [.. entries], 9, 0, 1, [])]);
         storage.Log.Flush();
         var store = new KeyValueStore();
         foreach (Entry entry in entries[..5]) store.Apply(entry.Index, entry.Payload);

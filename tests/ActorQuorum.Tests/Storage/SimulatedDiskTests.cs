@@ -40,8 +40,8 @@ public sealed class SimulatedDiskTests
         (SimulatedDisk disk, IFile file) = WithFile();
         file.Append([1, 2, 3]);
         file.Flush();
-        using (IFile aside = disk.Open("d/f.tmp", create: true))
-            aside.Append([4, 5, 6]);
+        using (IFile tempFile = disk.Open("d/f.tmp", create: true))
+            tempFile.Append([4, 5, 6]);
         disk.Rename("d/f.tmp", "d/f");
         disk.FlushDirectory("d");
 
@@ -78,15 +78,15 @@ public sealed class SimulatedDiskTests
                 file.Flush();
                 file.Append(Enumerable.Repeat((byte)7, 1500).ToArray());
                 disk.Crash(mode);
-                byte[] left = disk.Bytes("d/f");
-                left.Length.ShouldBeInRange(600, 2100);
-                left.Take(600).ShouldAllBe(value => value == 7);
+                byte[] remaining = disk.Bytes("d/f");
+                remaining.Length.ShouldBeInRange(600, 2100);
+                remaining.Take(600).ShouldAllBe(value => value == 7);
                 if (mode == CrashMode.Tear)
-                    lengths.Add(left.Length);
+                    lengths.Add(remaining.Length);
                 if (mode == CrashMode.Tear)
-                    left.ShouldAllBe(value => value == 7);
-                else if (left.Length == 2100)
-                    holes.Add(string.Concat(new[] { 600, 1024, 1536, 2048 }.Select(at => left[at])));
+                    remaining.ShouldAllBe(value => value == 7);
+                else if (remaining.Length == 2100)
+                    holes.Add(string.Concat(new[] { 600, 1024, 1536, 2048 }.Select(at => remaining[at])));
             }
         }
 
@@ -117,7 +117,7 @@ public sealed class SimulatedDiskTests
         disk.CreateDirectory("d");
         using IFile file = disk.Open("d/f", create: true);
         file.Append(new byte[60]);
-        disk.FreeBytes("d").ShouldBe(40);
+        disk.GetFreeBytes("d").ShouldBe(40);
 
         Should.Throw<DiskFullException>(() => file.Append(new byte[41]));
 
@@ -156,10 +156,10 @@ public sealed class SimulatedDiskTests
     [Fact]
     public void The_same_seed_gives_the_same_faults()
     {
-        Left(5).ShouldBe(Left(5));
-        Enumerable.Range(0, 20).Select(seed => Convert.ToHexString(Left((ulong)seed))).Distinct().Count().ShouldBeGreaterThan(10);
+        GetBytesAfterCrash(5).ShouldBe(GetBytesAfterCrash(5));
+        Enumerable.Range(0, 20).Select(seed => Convert.ToHexString(GetBytesAfterCrash((ulong)seed))).Distinct().Count().ShouldBeGreaterThan(10);
 
-        static byte[] Left(ulong seed)
+        static byte[] GetBytesAfterCrash(ulong seed)
         {
             (SimulatedDisk disk, IFile file) = WithFile(seed);
             file.Append(Enumerable.Repeat((byte)7, 5000).ToArray());

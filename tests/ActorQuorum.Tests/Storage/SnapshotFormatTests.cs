@@ -25,7 +25,7 @@ public sealed class SnapshotFormatTests
     [Fact]
     public void A_snapshot_can_be_read_back()
     {
-        var restored = Read(_whole, out SnapshotHead head);
+        var restored = Read(_whole, out SnapshotHeader head);
 
         SnapshotRig.Digest(restored).ShouldBe(SnapshotRig.Digest(_store));
         head.ShouldBe(SnapshotRig.Head(41) with { Metadata = head.Metadata });
@@ -109,9 +109,9 @@ public sealed class SnapshotFormatTests
     [Fact]
     public void A_file_that_is_not_a_snapshot_is_refused()
     {
-        var file = new WatchedFile(new MemoryFiles().Open("a", create: true));
+        var file = new DisposalTrackingFile(new MemoryFiles().Open("a", create: true));
         Should.Throw<SnapshotDamagedException>(() => new SnapshotReader(file, "a", withHash: true));
-        file.IsLetGo.ShouldBeTrue();
+        file.IsDisposed.ShouldBeTrue();
     }
 
     [Fact]
@@ -132,15 +132,15 @@ public sealed class SnapshotFormatTests
         SnapshotRig.Digest(Read(disk.Bytes(File), out _)).ShouldBe(SnapshotRig.Digest(new KeyValueStore()));
     }
 
-    private sealed class WatchedFile(IFile file) : IFile
+    private sealed class DisposalTrackingFile(IFile file) : IFile
     {
-        public bool IsLetGo { get; private set; }
+        public bool IsDisposed { get; private set; }
 
         public long Length => file.Length;
 
         public void Append(ReadOnlySpan<byte> bytes) => file.Append(bytes);
 
-        public void Prepare(int bytes) => file.Prepare(bytes);
+        public void Preallocate(int bytes) => file.Preallocate(bytes);
 
         public void Trim() => file.Trim();
 
@@ -148,14 +148,14 @@ public sealed class SnapshotFormatTests
 
         public void Flush() => file.Flush();
 
-        public void Dispose() => IsLetGo = true;
+        public void Dispose() => IsDisposed = true;
     }
 
-    private static KeyValueStore Read(byte[] bytes, out SnapshotHead head)
+    private static KeyValueStore Read(byte[] bytes, out SnapshotHeader head)
     {
         var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [File] = bytes });
         using var reader = new SnapshotReader(disk.Open(File, create: false), File, withHash: true);
-        head = reader.Head;
+        head = reader.Header;
         var store = new KeyValueStore();
         IStateRestore restore = store.BeginRestore();
         restore.Read(reader);

@@ -17,7 +17,7 @@ internal static class SnapshotRig
 
     public static SnapshotMetadata Metadata(long index, long term = 3) => new(index, term, Members, Members.Voters);
 
-    public static SnapshotHead Head(long index, long term = 3, ulong clusterId = ClusterId) =>
+    public static SnapshotHeader Head(long index, long term = 3, ulong clusterId = ClusterId) =>
         new(clusterId, 0, Metadata(index, term), DateTimeOffset.FromUnixTimeSeconds(1_700_000_000));
 
     public static KeyValueStore Store(int puts, int valueBytes = 20)
@@ -31,23 +31,23 @@ internal static class SnapshotRig
     public static ReadOnlyMemory<byte> Put(string key, string value) =>
         Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) });
 
-    public static string Digest(KeyValueStore store) => ContentDigest.Of((KeyValueView)store.View);
+    public static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
 
     /// <summary>Writes a snapshot into the snapshot directory, as a node does.</summary>
-    public static SnapshotFile Take(SnapshotFiles snapshots, SnapshotHead head, KeyValueStore store, int blockBytes = 100)
+    public static SnapshotFile Take(SnapshotFiles snapshots, SnapshotHeader head, KeyValueStore store, int blockBytes = 100)
     {
-        string aside = snapshots.PathOf(head.Metadata.Index) + ".tmp";
-        long size = Write(snapshots.Files, aside, head, store, blockBytes);
-        return snapshots.Place(head, aside, size);
+        string tempPath = snapshots.GetPath(head.Metadata.Index) + ".tmp";
+        long size = Write(snapshots.Files, tempPath, head, store, blockBytes);
+        return snapshots.Commit(head, tempPath, size);
     }
 
-    public static long Write(IFileSystem files, string path, SnapshotHead head, KeyValueStore store, int blockBytes = 100)
+    public static long Write(IFileSystem files, string path, SnapshotHeader head, KeyValueStore store, int blockBytes = 100)
     {
         files.CreateDirectory(Path.GetDirectoryName(path)!);
         files.Delete(path);
         using var writer = new SnapshotWriter(files.Open(path, create: true), head, blockBytes);
         using var capture = store.Capture();
-        while (capture.WriteSome(writer, 300))
+        while (capture.WriteNext(writer, 300))
             writer.Flush();
         writer.Complete();
         writer.Flush();

@@ -49,7 +49,7 @@ public sealed class WriteAheadLogTests
 
         rig.Disk.Crash(CrashMode.LoseUnsynced);
 
-        using WriteAheadLog again = LogRig.Open(rig.Disk, out RecoveredLog recovered);
+        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered);
         LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
     }
 
@@ -90,13 +90,13 @@ public sealed class WriteAheadLogTests
     public void The_mark_of_the_next_batch_covers_all_recovered_records()
     {
         LogRig rig = LogRig.FourBatches();
-        byte[] before = rig.Disk.Bytes(LogRig.PathOf(1));
+        byte[] before = rig.Disk.Bytes(LogRig.GetPath(1));
         LogRig.HighestMark(before).ShouldBeLessThan(before.Length);
 
         using (WriteAheadLog log = LogRig.Open(rig.Disk, out RecoveredLog recovered))
             log.Write([new GroupScript(1, recovered.Groups[1]).Next(1)]);
 
-        LogRig.HighestMark(rig.Disk.Bytes(LogRig.PathOf(1))).ShouldBe(before.Length);
+        LogRig.HighestMark(rig.Disk.Bytes(LogRig.GetPath(1))).ShouldBe(before.Length);
     }
 
     [Fact]
@@ -127,9 +127,9 @@ public sealed class WriteAheadLogTests
             log.Flush();
             rig.Disk.Crash(CrashMode.LoseUnsynced);
 
-            LogRig.Open(rig.Disk, out RecoveredLog again, segmentSizeBytes: 256).Dispose();
-            again.Groups[1].Entries.Count.ShouldBe((int)one.LastIndex, $"after {steps} steps");
-            again.Groups[1].State.Term.ShouldBe(2);
+            LogRig.Open(rig.Disk, out RecoveredLog reopened, segmentSizeBytes: 256).Dispose();
+            reopened.Groups[1].Entries.Count.ShouldBe((int)one.LastIndex, $"after {steps} steps");
+            reopened.Groups[1].State.Term.ShouldBe(2);
         }
     }
 
@@ -145,9 +145,9 @@ public sealed class WriteAheadLogTests
             log.Close();
         }
 
-        using WriteAheadLog again = LogRig.Open(rig.Disk, out RecoveredLog recovered);
+        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered);
         recovered.Groups[1].Entries.Select(entry => (entry.Index, entry.Term)).ShouldBe([(1, 2), (2, 2)]);
-        rig.Write(again, one.Next(1));
+        rig.Write(reopened, one.Next(1));
     }
 
     [Fact]
@@ -173,9 +173,9 @@ public sealed class WriteAheadLogTests
         names.Sum(name => rig.Disk.Bytes(Path.Combine(LogRig.Directory, name)).LongLength).ShouldBe(size);
         names.SkipLast(1).ShouldAllBe(name => rig.Disk.Bytes(Path.Combine(LogRig.Directory, name)).Length < 512 + 100);
         rig.Disk.Crash(CrashMode.LoseUnsynced);
-        using WriteAheadLog again = LogRig.Open(rig.Disk, out RecoveredLog recovered, segmentSizeBytes: 512);
+        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered, segmentSizeBytes: 512);
         LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
-        again.SizeBytes.ShouldBe(size);
+        reopened.SizeBytes.ShouldBe(size);
     }
 
     [Fact]
@@ -238,7 +238,7 @@ public sealed class WriteAheadLogTests
         int steps = disk.Steps;
 
         log.Write([]);
-        log.Write([new Persist(1, null, 0, [], 0, 0, 1, [])]);
+        log.Write([new PersistRequest(1, null, 0, [], 0, 0, 1, [])]);
         log.Flush();
 
         disk.Steps.ShouldBe(steps);
@@ -303,7 +303,7 @@ public sealed class WriteAheadLogTests
         rig.Write(log, one.Next(3));
         log.Flush();
 
-        Should.Throw<DiskFullException>(() => log.Write([one.Next(1, commandBytes: 2000)])).Message.ShouldContain(LogRig.PathOf(1));
+        Should.Throw<DiskFullException>(() => log.Write([one.Next(1, commandBytes: 2000)])).Message.ShouldContain(LogRig.GetPath(1));
 
         Should.Throw<IOException>(log.Flush).Message.ShouldContain("disk is full");
         rig.Disk.Crash(CrashMode.LoseUnsynced);
@@ -324,27 +324,27 @@ public sealed class WriteAheadLogTests
         log.SizeBytes.ShouldBe(64);
     }
 
-    private static readonly Dictionary<string, Persist> Broken = new()
+    private static readonly Dictionary<string, PersistRequest> InvalidBatches = new()
     {
-        { "entry 3 was written after entry 1", new Persist(1, null, 0, [new Entry(3, 2, EntryKind.Noop, default)], 3, 0, 9, []) },
-        { "has term 1, the one before has term 2", new Persist(1, null, 0, [new Entry(2, 1, EntryKind.Noop, default)], 2, 0, 9, []) },
-        { "has term 3, but the node's term is 2", new Persist(1, null, 0, [new Entry(2, 3, EntryKind.Noop, default)], 2, 0, 9, []) },
-        { "the term falls from 2 to 1", new Persist(1, HardState.Initial with { Term = 1 }, 0, [], 1, 0, 9, []) },
-        { "a truncation from entry 3 on", new Persist(1, null, 3, [], 2, 0, 9, []) },
-        { "a truncation from entry -1 on", new Persist(1, null, -1, [], 1, 0, 9, []) },
-        { "the last entry should be 7, but is 1", new Persist(1, null, 0, [], 7, 0, 9, []) },
+        { "entry 3 was written after entry 1", new PersistRequest(1, null, 0, [new Entry(3, 2, EntryKind.Noop, default)], 3, 0, 9, []) },
+        { "has term 1, the one before has term 2", new PersistRequest(1, null, 0, [new Entry(2, 1, EntryKind.Noop, default)], 2, 0, 9, []) },
+        { "has term 3, but the node's term is 2", new PersistRequest(1, null, 0, [new Entry(2, 3, EntryKind.Noop, default)], 2, 0, 9, []) },
+        { "the term falls from 2 to 1", new PersistRequest(1, HardState.Initial with { Term = 1 }, 0, [], 1, 0, 9, []) },
+        { "a truncation from entry 3 on", new PersistRequest(1, null, 3, [], 2, 0, 9, []) },
+        { "a truncation from entry -1 on", new PersistRequest(1, null, -1, [], 1, 0, 9, []) },
+        { "the last entry should be 7, but is 1", new PersistRequest(1, null, 0, [], 7, 0, 9, []) },
     };
 
-    public static TheoryData<string> Wrongs => [.. Broken.Keys];
+    public static TheoryData<string> InvalidBatchErrors => [.. InvalidBatches.Keys];
 
     [Theory]
-    [MemberData(nameof(Wrongs))]
-    public void A_batch_that_could_not_be_read_back_is_not_written(string what)
+    [MemberData(nameof(InvalidBatchErrors))]
+    public void A_batch_that_could_not_be_read_back_is_not_written(string error)
     {
         using WriteAheadLog log = LogRig.Open(new SimulatedDisk(1), out _);
-        log.Write([new Persist(1, HardState.Initial with { Term = 2 }, 0, [new Entry(1, 2, EntryKind.Noop, default)], 1, 0, 1, [])]);
+        log.Write([new PersistRequest(1, HardState.Initial with { Term = 2 }, 0, [new Entry(1, 2, EntryKind.Noop, default)], 1, 0, 1, [])]);
 
-        Should.Throw<InvalidOperationException>(() => log.Write([Broken[what]])).Message.ShouldContain(what);
+        Should.Throw<InvalidOperationException>(() => log.Write([InvalidBatches[error]])).Message.ShouldContain(error);
 
         Should.Throw<IOException>(log.Flush);
     }

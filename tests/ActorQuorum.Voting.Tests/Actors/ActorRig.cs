@@ -15,7 +15,7 @@ internal sealed class ActorRig
     public ActorRig()
     {
         _process = new(_simulation, 1, new(_simulation));
-        Environment = _process.EnvironmentOf(turnLimit: 100, () => DiskLatency.Fast);
+        Environment = _process.CreateEnvironment(turnLimit: 100, () => DiskLatency.Fast);
         Context = new(Environment, () => DiskSpace.Enough)
         {
             Node = Record("recorded-node"),
@@ -35,21 +35,21 @@ internal sealed class ActorRig
 
     public NodeLifetime Lifetime => _process.Lifetime;
 
-    public List<object> Told { get; } = [];
+    public List<object> SentMessages { get; } = [];
 
     /// <summary>Sends a message to an actor, and runs the resulting work without advancing the clock.</summary>
     public void Tell(IActorRef actor, object message)
     {
         actor.Tell(message);
-        Pass(TimeSpan.Zero);
+        Advance(TimeSpan.Zero);
     }
 
-    public void Pass(TimeSpan time) => _simulation.RunFor(time);
+    public void Advance(TimeSpan time) => _simulation.RunFor(time);
 
-    private IActorRef Record(string name) => Environment.Start(name, () => new Recorder(Told));
+    private IActorRef Record(string name) => Environment.Start(name, () => new Recorder(SentMessages));
 
-    private sealed class Recorder(List<object> told) : UntypedActor
+    private sealed class Recorder(List<object> messages) : UntypedActor
     {
-        protected override void OnReceive(object message) => told.Add(message);
+        protected override void OnReceive(object message) => messages.Add(message);
     }
 }

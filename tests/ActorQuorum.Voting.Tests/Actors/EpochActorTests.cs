@@ -21,45 +21,45 @@ public sealed class EpochActorTests
     [Fact]
     public void The_election_actor_is_notified_when_an_epoch_is_durable()
     {
-        Keep(1);
-        _rig.Told.ShouldBeEmpty();
+        Save(1);
+        _rig.SentMessages.ShouldBeEmpty();
         FinishJob();
-        Store.Kept.Counter.ShouldBe(1);
-        _rig.Told.ShouldBe([new EpochDurable(1)]);
+        Store.Current.Counter.ShouldBe(1);
+        _rig.SentMessages.ShouldBe([new EpochDurable(1)]);
     }
 
     [Fact]
     public void Only_the_latest_waiting_epoch_is_written()
     {
-        Keep(1);
-        Keep(2);
-        Keep(3);
+        Save(1);
+        Save(2);
+        Save(3);
         FinishJob();
         FinishJob();
-        Store.Kept.Counter.ShouldBe(3);
+        Store.Current.Counter.ShouldBe(3);
         _disk.HasJob.ShouldBeFalse();
-        _rig.Told.ShouldBe([new EpochDurable(1), new EpochDurable(3)]);
+        _rig.SentMessages.ShouldBe([new EpochDurable(1), new EpochDurable(3)]);
     }
 
     [Fact]
     public void The_actor_stops_after_the_current_write()
     {
         var stops = 0;
-        Keep(1);
+        Save(1);
         _rig.Tell(_actor, new StopEpochs(() => stops++));
         stops.ShouldBe(0);
         FinishJob();
         stops.ShouldBe(1);
-        Keep(2);
+        Save(2);
         _disk.HasJob.ShouldBeFalse();
     }
 
-    private void Keep(long sequence) => _rig.Tell(_actor, new KeepEpoch(new(new(new(1, 1), sequence), sequence)));
+    private void Save(long sequence) => _rig.Tell(_actor, new SaveEpoch(new(new(new(1, 1), sequence), sequence)));
 
     private void FinishJob()
     {
         _disk.Finish();
-        _rig.Pass(TimeSpan.Zero);
+        _rig.Advance(TimeSpan.Zero);
     }
 
     /// <summary>A disk that completes its current job only when the test calls <see cref="Finish"/>.</summary>

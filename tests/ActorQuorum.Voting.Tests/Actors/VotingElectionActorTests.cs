@@ -15,13 +15,13 @@ namespace ActorQuorum.Voting.Tests.Actors;
 public sealed class VotingElectionActorTests
 {
     private readonly ActorRig _rig = new();
-    private readonly List<string> _done = [];
+    private readonly List<string> _actions = [];
     private readonly VotingActors _actors;
 
     public VotingElectionActorTests() => _actors = VotingActors.Start(_rig.Environment, new()
     {
         Options = new() { Self = ActorRig.Self, Seed = 1 }, Epochs = new MemoryEpochStore(), Peers = new RecordingPeers(this),
-        Logger = NullLogger.Instance, Stopped = stop => _done.Add($"stop {stop.Reason}"),
+        Logger = NullLogger.Instance, Stopped = stop => _actions.Add($"stop {stop.Reason}"),
     });
 
     [Fact]
@@ -29,19 +29,19 @@ public sealed class VotingElectionActorTests
     [Trait("Row", "QC-14")]
     public void A_master_that_leaves_stops_acting_then_says_goodbye_and_then_stops()
     {
-        _rig.Pass(TimeSpan.FromSeconds(3));
+        _rig.Advance(TimeSpan.FromSeconds(3));
         _actors.View.Status.Role.ShouldBe(VotingRole.Master);
         _rig.Tell(_actors.Election, Connected(ActorRig.Other));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _actors.View.Status.Connected.ShouldBe(["B"]);
-        _done.Clear();
+        _actions.Clear();
 
         _actors.Leave();
-        _rig.Pass(TimeSpan.FromSeconds(3));
+        _rig.Advance(TimeSpan.FromSeconds(3));
 
-        _done[0].ShouldBe("send Goodbye to B as None");
-        _done[..^1].ShouldAllBe(done => done == _done[0]);
-        _done[^1].ShouldBe("stop Dispatched");
+        _actions[0].ShouldBe("send Goodbye to B as None");
+        _actions[..^1].ShouldAllBe(action => action == _actions[0]);
+        _actions[^1].ShouldBe("stop Dispatched");
     }
 
     [Fact]
@@ -49,20 +49,20 @@ public sealed class VotingElectionActorTests
     public void The_actor_connects_to_an_unknown_peer_before_replying()
     {
         _rig.Tell(_actors.Election, Connected(ActorRig.Other));
-        _done[..2].ShouldBe(["connect B 10.0.0.2:2", "send Beat to B as None"]);
+        _actions[..2].ShouldBe(["connect B 10.0.0.2:2", "send Beat to B as None"]);
     }
 
     [Fact]
     public void Raft_messages_are_ignored()
     {
         var message = new Consensus(new TimeoutNow(0, ActorRig.Other.Id, ActorRig.Self.Id, 1, 1));
-        _rig.Tell(_actors.Election, PeerRouting.Delivery(ActorRig.Other.Id, message));
+        _rig.Tell(_actors.Election, PeerRouting.ToActorMessage(ActorRig.Other.Id, message));
         _rig.Tell(_actors.Election, RefusedMessage.Instance);
-        _rig.Lifetime.IsOver.ShouldBeFalse();
+        _rig.Lifetime.HasEnded.ShouldBeFalse();
     }
 
     private static UnknownPeerConnected Connected(VotingMember member) =>
-        new(member.Id, PeerContact.AddressOf(member)) { BirthMs = member.BirthMs };
+        new(member.Id, PeerContact.GetAddress(member)) { BirthMs = member.BirthMs };
 
     private sealed class RecordingPeers(VotingElectionActorTests test) : IPeers
     {
@@ -71,7 +71,7 @@ public sealed class VotingElectionActorTests
         public bool Send(MemberId to, PeerMessage message)
         {
             var ballot = ((Ballot)message).Message;
-            test._done.Add($"send {ballot.GetType().Name} to B as {test._actors.View.Status.Role}");
+            test._actions.Add($"send {ballot.GetType().Name} to B as {test._actors.View.Status.Role}");
             if (ballot is Beat beat) test._actors.Election.Tell(new FromPeer(to, new Ballot(AnswerTo(beat))));
             return true;
         }
@@ -81,9 +81,9 @@ public sealed class VotingElectionActorTests
             beat.To, beat.From, beat.Sequence, beat.SentAt, EchoedAt: beat.SentAt,
             default, default, default, default, default, default, 0, default, 0, Participation.Abstaining, 0);
 
-        public void Connect(MemberId member, PeerAddress address) => test._done.Add($"connect {address.Name} {address.Address}");
+        public void Connect(MemberId member, PeerAddress address) => test._actions.Add($"connect {address.Name} {address.Address}");
 
-        public void Disconnect(MemberId member) => test._done.Add($"disconnect {member}");
+        public void Disconnect(MemberId member) => test._actions.Add($"disconnect {member}");
 
         public PeerConnection GetConnectionStatus(MemberId member) => new(member, true, 0, 0);
     }

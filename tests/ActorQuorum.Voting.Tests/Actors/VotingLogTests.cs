@@ -41,7 +41,7 @@ public sealed class VotingLogTests
     [Fact]
     public void Each_event_is_logged_as_one_line_with_the_node_name()
     {
-        foreach (var (happened, line) in Table) WrittenOf(log => log.Write(happened)).ShouldBe([line]);
+        foreach (var (votingEvent, line) in Table) CaptureLines(log => log.Write(votingEvent)).ShouldBe([line]);
         typeof(VotingEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(VotingEvent)))
             .Except(Table.Select(row => row.Event.GetType()))
             .ShouldBeEmpty("the table must cover every event type");
@@ -49,7 +49,7 @@ public sealed class VotingLogTests
 
     [Fact]
     public void A_node_logs_that_the_cluster_is_full() =>
-        WrittenOf(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null)))
+        CaptureLines(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null)))
             .ShouldBe(["node C cannot join: the maximum number of members is reached"]);
 
     [Fact]
@@ -57,12 +57,12 @@ public sealed class VotingLogTests
     {
         var change = new Core.Voting.VotingRoleChange(
             Core.Voting.VotingRole.None, Core.Voting.VotingRole.Slave, s_a, new(s_formation, 2), "a master acts");
-        WrittenOf(log => log.Write(change)).ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master acts)"]);
-        WrittenOf(log => log.Write(new VotingStop(VotingStopReason.Dispatched, "It was asked to dispatch.")))
+        CaptureLines(log => log.Write(change)).ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master acts)"]);
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.Dispatched, "It was asked to dispatch.")))
             .ShouldBe(["node C has said goodbye"]);
-        WrittenOf(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It dispatches because of that.")))
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It dispatches because of that.")))
             .ShouldBe(["node C dispatches because of that."]);
-        WrittenOf(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it."))).ShouldBe(["node C stops: B refused it."]);
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it."))).ShouldBe(["node C stops: B refused it."]);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class VotingLogTests
         Lines.Warnings.Count.ShouldBe(3);
     }
 
-    private static string[] WrittenOf(Action<VotingLog> write)
+    private static string[] CaptureLines(Action<VotingLog> write)
     {
         var lines = new RecordingLog();
         write(new(lines, s_self.Name, new(TimeProvider.System, TimeSpan.FromSeconds(10))));

@@ -41,7 +41,7 @@ public sealed class VotingNodeActorTests
     public void Discovered_nodes_are_forwarded_to_the_election_actor()
     {
         _rig.Tell(_actor, new NodeFound(ActorRig.Other));
-        _rig.Told.ShouldBe([new PeerFound(ActorRig.Other)]);
+        _rig.SentMessages.ShouldBe([new PeerFound(ActorRig.Other)]);
     }
 
     [Fact]
@@ -56,19 +56,19 @@ public sealed class VotingNodeActorTests
     public void A_Raft_message_is_ignored()
     {
         _rig.Tell(_actor, new FromPeer(ActorRig.Other.Id, new Forward(1, RequestKind.Query, default, TimeSpan.Zero)));
-        (_rig.Lifetime.IsOver, _rig.Told.Count).ShouldBe((false, 0));
+        (_rig.Lifetime.HasEnded, _rig.SentMessages.Count).ShouldBe((false, 0));
     }
 
     private long AnnouncementsWithin(int ticks)
     {
-        var before = Discovery.Tally.Sent;
+        var before = Discovery.Counters.Sent;
         for (var i = 0; i < ticks; i++)
         {
-            _rig.Pass(TimeSpan.FromMilliseconds(100));
+            _rig.Advance(TimeSpan.FromMilliseconds(100));
             _rig.Tell(_actor, NodeTick.Instance);
         }
 
-        return Discovery.Tally.Sent - before;
+        return Discovery.Counters.Sent - before;
     }
 
     private sealed class NoBroadcast : IBroadcast

@@ -10,18 +10,18 @@ public sealed class VotingViewTests
     [Fact]
     public void The_status_reflects_every_connection_change()
     {
-        Show(new MemberView(ActorRig.Other, MemberState.Live, true));
+        SetPeers(new MemberView(ActorRig.Other, MemberState.Live, true));
         _view.Status.Connected.ShouldBe(["B"]);
-        Show(new MemberView(ActorRig.Other, MemberState.Lost, true));
+        SetPeers(new MemberView(ActorRig.Other, MemberState.Lost, true));
         _view.Status.Connected.ShouldBeEmpty();
         _view.Status.Lost.ShouldBe(["B"]);
-        Show();
+        SetPeers();
         _view.Update(new MemberDispatched(ActorRig.Other));
         _view.Status.Lost.ShouldBeEmpty();
         _view.Status.Dispatched.ShouldBe(["B"]);
-        var again = ActorRig.Other with { Id = new(9), Port = 99, BirthMs = 9 };
-        Show(new MemberView(again, MemberState.Live, true));
-        _view.Update(new MemberReturned(again, 2));
+        var restarted = ActorRig.Other with { Id = new(9), Port = 99, BirthMs = 9 };
+        SetPeers(new MemberView(restarted, MemberState.Live, true));
+        _view.Update(new MemberReturned(restarted, 2));
         _view.Status.Dispatched.ShouldBeEmpty();
         _view.Status.Connected.ShouldBe(["B"]);
     }
@@ -45,5 +45,5 @@ public sealed class VotingViewTests
         });
     }
 
-    private void Show(params MemberView[] others) => _view.Update(new ElectionSnapshot(default, null, default, [.. others]));
+    private void SetPeers(params MemberView[] others) => _view.Update(new ElectionSnapshot(default, null, default, [.. others]));
 }

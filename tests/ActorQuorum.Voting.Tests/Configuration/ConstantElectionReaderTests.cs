@@ -69,9 +69,9 @@ public sealed class ConstantElectionReaderTests : IDisposable
     public void The_members_are_optional_for_a_constant_election()
     {
         Load("election.protocol = constant").Members.ShouldBeEmpty();
-        Fails("election.protocol = constant, cluster.members.n1 { peer = x }")
+        GetError("election.protocol = constant, cluster.members.n1 { peer = x }")
             .ShouldContain("cluster.members.n1.peer must be \"host:port\"");
-        Fails("election.protocol = raft").ShouldContain("cluster.members is empty");
+        GetError("election.protocol = raft").ShouldContain("cluster.members is empty");
     }
 
     [Fact]
@@ -125,5 +125,5 @@ public sealed class ConstantElectionReaderTests : IDisposable
     private NodeOptions Load(string text) =>
         NodeOptionsReader.Load(_files.Write("x.conf", $"actorquorum {{ cluster.id = c, node.name = n1\n{text} }}"));
 
-    private string Fails(string text) => Should.Throw<ConfigurationException>(() => Load(text)).Message;
+    private string GetError(string text) => Should.Throw<ConfigurationException>(() => Load(text)).Message;
 }

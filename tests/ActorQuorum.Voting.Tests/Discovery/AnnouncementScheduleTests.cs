@@ -35,7 +35,7 @@ public sealed class AnnouncementScheduleTests
         schedule.IsDue(TimeSpan.Zero, isConnected: true).ShouldBeTrue();
         var lost = TimeSpan.FromSeconds(1);
         schedule.IsDue(lost, isConnected: false).ShouldBeFalse();
-        schedule.Hurry(lost);
+        schedule.ResetBackoff(lost);
         schedule.IsDue(lost + First, isConnected: false).ShouldBeTrue();
         schedule.IsDue(lost + First + First, isConnected: false).ShouldBeFalse();
         schedule.IsDue(lost + First + (First * 1.1), isConnected: false).ShouldBeTrue();

@@ -58,7 +58,7 @@ public sealed class AnnouncementTests
     public void A_huge_announcement_is_refused_before_it_is_decoded()
     {
         // Pad with unknown protobuf fields, so that the announcement stays valid except for its size.
-        var announcement = Generated(Member("node"));
+        var announcement = ToWire(Member("node"));
         var padding = new byte[AnnouncementCodec.LimitBytes];
         byte[] huge = [.. announcement.ToByteArray(), 0xFA, 0x01, 0x80, 0x08, .. padding.AsSpan(0, 1024)];
         Verdict(huge).ShouldBe(AnnouncementVerdict.Taken);
@@ -71,7 +71,7 @@ public sealed class AnnouncementTests
     {
         Verdict(AnnouncementCodec.Encode(0xC2, Member("node"))).ShouldBe(AnnouncementVerdict.OtherCluster);
         Verdict(AnnouncementCodec.Encode(Cluster, Member("node") with { Id = Self })).ShouldBe(AnnouncementVerdict.Own);
-        var other = Generated(Member("node"));
+        var other = ToWire(Member("node"));
         other.ProtocolVersion++;
         Verdict(other.ToByteArray()).ShouldBe(AnnouncementVerdict.OtherVersion);
     }
@@ -79,8 +79,8 @@ public sealed class AnnouncementTests
     [Fact]
     public void A_name_that_is_too_long_or_contains_control_characters_is_rejected()
     {
-        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.NameLength)))).ShouldBe(AnnouncementVerdict.Taken);
-        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.NameLength + 1))))
+        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.MaxNameLength)))).ShouldBe(AnnouncementVerdict.Taken);
+        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.MaxNameLength + 1))))
             .ShouldBe(AnnouncementVerdict.Malformed);
         Verdict(AnnouncementCodec.Encode(Cluster, Member(string.Empty))).ShouldBe(AnnouncementVerdict.Malformed);
         Verdict(AnnouncementCodec.Encode(Cluster, Member("a\tb"))).ShouldBe(AnnouncementVerdict.Malformed);
@@ -106,14 +106,14 @@ public sealed class AnnouncementTests
     [Fact]
     public void A_node_advertises_the_address_of_its_outgoing_interface()
     {
-        ReachableAddress.Toward(IPAddress.Parse("127.255.255.255")).ShouldBe(IPAddress.Loopback);
-        ReachableAddress.IsUnspecified(ReachableAddress.Toward(IPAddress.Broadcast)).ShouldBeFalse();
+        ReachableAddress.FindLocalAddress(IPAddress.Parse("127.255.255.255")).ShouldBe(IPAddress.Loopback);
+        ReachableAddress.IsUnspecified(ReachableAddress.FindLocalAddress(IPAddress.Broadcast)).ShouldBeFalse();
     }
 
     private static Gen<VotingMember> Members =>
         from id in Gen.Choose(1, int.MaxValue)
         from name in Gen.Elements(
-            "a", "Knoten größer", "узел-7", "نود", new string('ノ', VotingOptions.NameLength),
+            "a", "Knoten größer", "узел-7", "نود", new string('ノ', VotingOptions.MaxNameLength),
             string.Concat(Enumerable.Repeat("🙂", 150)))
         from host in Gen.Elements("10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', PeerContact.HostLimitBytes))
         from port in Gen.Choose(1, ushort.MaxValue)
@@ -124,7 +124,7 @@ public sealed class AnnouncementTests
     private static AnnouncementVerdict Verdict(ReadOnlySpan<byte> datagram) =>
         AnnouncementCodec.Decode(datagram, Source, Cluster, Self, out _);
 
-    private static Wire.Announcement Generated(VotingMember m) => new()
+    private static Wire.Announcement ToWire(VotingMember m) => new()
     {
         ProtocolVersion = PeerGate.ProtocolVersion, ClusterId = Cluster,
         Id = m.Id.Value, Name = m.Name, Host = m.Host, Port = (uint)m.Port, BirthMs = (ulong)m.BirthMs,

@@ -36,8 +36,8 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 lock (found) return all.All(id => found.GetValueOrDefault(id)?.SetEquals(all.Where(other => other != id)) == true);
             },
             "each node has found the other two");
-        nodes[1].Tally.Sent.ShouldBeGreaterThan(0);
-        await Eventually.ShouldBeAsync(() => nodes[1].Tally.Received(AnnouncementVerdict.Own) > 0, "its own announcement is recognized");
+        nodes[1].Counters.Sent.ShouldBeGreaterThan(0);
+        await Eventually.ShouldBeAsync(() => nodes[1].Counters.Received(AnnouncementVerdict.Own) > 0, "its own announcement is recognized");
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 sender.SendTo([], _target);
                 sender.SendTo([0x08, 0x63, .. good.AsSpan(2)], _target);
                 sender.SendTo(good, _target);
-                var tally = node.Tally;
+                var tally = node.Counters;
                 lock (found)
                 {
                     return found.Count > 0
@@ -88,16 +88,16 @@ public sealed class DiscoveryTests : IAsyncLifetime
             () =>
             {
                 sender.SendTo(AnnouncementCodec.Encode(Cluster, Member(id++)), _target);
-                return node.Tally.Dropped > 10;
+                return node.Counters.Dropped > 10;
             },
             "the excess announcements are dropped");
-        found.ShouldBe(NodeDiscovery.WaitingLimit);
-        node.Handled();
+        found.ShouldBe(NodeDiscovery.MaxQueued);
+        node.MarkHandled();
         await Eventually.ShouldBeAsync(
             () =>
             {
                 sender.SendTo(AnnouncementCodec.Encode(Cluster, Member(id++)), _target);
-                return found == NodeDiscovery.WaitingLimit + 1;
+                return found == NodeDiscovery.MaxQueued + 1;
             },
             "a new announcement is accepted once the queue has room");
     }
@@ -115,10 +115,10 @@ public sealed class DiscoveryTests : IAsyncLifetime
     [Fact]
     public async Task Nothing_is_sent_before_startup_or_after_disposal()
     {
-        var heard = new List<ulong>();
+        var senders = new List<ulong>();
         _ = Start(2, member =>
         {
-            lock (heard) heard.Add(member.Id.Value);
+            lock (senders) senders.Add(member.Id.Value);
         });
         var node = Make(1, _target);
         node.Announce();
@@ -130,10 +130,10 @@ public sealed class DiscoveryTests : IAsyncLifetime
             () =>
             {
                 last.Announce();
-                lock (heard) return heard.Count > 0;
+                lock (senders) return senders.Count > 0;
             },
             "an announcement from a running node arrives");
-        lock (heard) heard.ShouldAllBe(id => id == 3);
+        lock (senders) senders.ShouldAllBe(id => id == 3);
     }
 
     private static VotingMember Member(ulong id) => new(new MemberId(id), $"n{id}", "127.0.0.1", 1000, 1);
@@ -158,10 +158,10 @@ public sealed class DiscoveryTests : IAsyncLifetime
         return discovery;
     }
 
-    private NodeDiscovery Start(ulong id, Action<VotingMember> hear)
+    private NodeDiscovery Start(ulong id, Action<VotingMember> onFound)
     {
         var discovery = Make(id, _target);
-        discovery.Start(hear);
+        discovery.Start(onFound);
         return discovery;
     }
 }

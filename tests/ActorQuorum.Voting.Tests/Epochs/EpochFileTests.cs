@@ -18,26 +18,26 @@ public sealed class EpochFileTests
     [Fact]
     public void A_new_directory_has_no_epoch()
     {
-        using var opened = EpochFile.Open(new SimulatedDisk(1), Home, Cluster);
-        opened.Kept.ShouldBe(VotingEpoch.None);
+        using var epochFile = EpochFile.Open(new SimulatedDisk(1), Home, Cluster);
+        epochFile.Current.ShouldBe(VotingEpoch.None);
     }
 
     [Fact]
     public void A_stored_epoch_survives_a_crash()
     {
         var disk = new SimulatedDisk(1);
-        using (var first = EpochFile.Open(disk, Home, Cluster)) first.Keep(First);
+        using (var first = EpochFile.Open(disk, Home, Cluster)) first.Save(First);
         disk.Crash(CrashMode.LoseUnsynced);
         using var second = EpochFile.Open(disk, Home, Cluster);
-        second.Kept.ShouldBe(First);
+        second.Current.ShouldBe(First);
     }
 
     [Fact]
     public void The_file_is_readable_text()
     {
         var disk = new SimulatedDisk(1);
-        using var opened = EpochFile.Open(disk, Home, Cluster);
-        opened.Keep(First);
+        using var epochFile = EpochFile.Open(disk, Home, Cluster);
+        epochFile.Save(First);
         Encoding.UTF8.GetString(disk.Bytes(Epoch)).ShouldStartWith(
             "actorquorum-epoch 1\ncluster 00000000000000c1\nformation 000000000000f00d\nfounded 1700000000000\ncounter 3\nchecksum ");
     }
@@ -61,12 +61,12 @@ public sealed class EpochFileTests
     public void All_writes_fail_after_the_first_failure()
     {
         var disk = new SimulatedDisk(1);
-        using var opened = EpochFile.Open(disk, Home, Cluster);
+        using var epochFile = EpochFile.Open(disk, Home, Cluster);
         disk.FailNextFlush();
-        Should.Throw<IOException>(() => opened.Keep(First));
-        disk.ForgetFaults();
-        Should.Throw<IOException>(() => opened.Keep(Second)).Message.ShouldContain("an earlier write failed");
-        opened.Kept.ShouldBe(VotingEpoch.None);
+        Should.Throw<IOException>(() => epochFile.Save(First));
+        disk.CancelFaults();
+        Should.Throw<IOException>(() => epochFile.Save(Second)).Message.ShouldContain("an earlier write failed");
+        epochFile.Current.ShouldBe(VotingEpoch.None);
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class EpochFileTests
         var disk = new SimulatedDisk(1);
         using (var first = EpochFile.Open(disk, Home, Cluster))
         {
-            first.Keep(First);
+            first.Save(First);
             Should.Throw<DataDirectoryException>(() => EpochFile.Open(disk, Home, Cluster)).Message.ShouldContain("in use");
         }
 
@@ -87,7 +87,7 @@ public sealed class EpochFileTests
     public void Any_corruption_is_reported_with_recovery_instructions()
     {
         var disk = new SimulatedDisk(1);
-        using (var first = EpochFile.Open(disk, Home, Cluster)) first.Keep(First);
+        using (var first = EpochFile.Open(disk, Home, Cluster)) first.Save(First);
         for (var offset = 0; offset < disk.Bytes(Epoch).Length; offset++)
         {
             disk.FlipBit(Epoch, offset);
@@ -96,7 +96,7 @@ public sealed class EpochFileTests
             disk.FlipBit(Epoch, offset);
         }
 
-        disk.Cut(Epoch, 10);
+        disk.Truncate(Epoch, 10);
         Should.Throw<DataDirectoryException>(() => EpochFile.Open(disk, Home, Cluster));
     }
 
@@ -104,11 +104,11 @@ public sealed class EpochFileTests
     {
         var disk = new SimulatedDisk(seed);
         var before = EpochFile.Open(disk, Home, Cluster);
-        before.Keep(First);
+        before.Save(First);
         disk.LosePowerAfter(steps);
         try
         {
-            before.Keep(Second);
+            before.Save(Second);
         }
         catch (IOException)
         {
@@ -116,8 +116,8 @@ public sealed class EpochFileTests
         }
 
         disk.Crash(mode);
-        disk.ForgetFaults();
+        disk.CancelFaults();
         using var after = EpochFile.Open(disk, Home, Cluster);
-        return after.Kept;
+        return after.Current;
     }
 }

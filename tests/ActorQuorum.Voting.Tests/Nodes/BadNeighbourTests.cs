@@ -14,7 +14,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await _network.EndAsync();
+    public async Task DisposeAsync() => await _network.StopAsync();
 
     [Fact]
     public async Task A_node_that_never_answers_does_not_delay_the_election()
@@ -22,7 +22,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         silent.Listen();
-        await ElectBesideAsync(((IPEndPoint)silent.LocalEndPoint!).Port);
+        await ElectWithFakePeerAsync(((IPEndPoint)silent.LocalEndPoint!).Port);
     }
 
     [Fact]
@@ -33,24 +33,24 @@ public sealed class BadNeighbourTests : IAsyncLifetime
         listening.Listen();
         var port = ((IPEndPoint)listening.LocalEndPoint!).Port;
         var withoutActors = NodeSystem.Create(
-            new() { Address = new("127.0.0.1", port), Listening = listening, Loggers = new RecordingLog() });
-        await ElectBesideAsync(port);
+            new() { Address = new("127.0.0.1", port), ListeningSocket = listening, Loggers = new RecordingLog() });
+        await ElectWithFakePeerAsync(port);
         await withoutActors.Terminate();
     }
 
     [Fact]
     public async Task An_announced_address_without_a_listener_does_not_delay_the_election()
     {
-        using var nobody = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        nobody.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await ElectBesideAsync(((IPEndPoint)nobody.LocalEndPoint!).Port);
+        using var closedPort = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        closedPort.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await ElectWithFakePeerAsync(((IPEndPoint)closedPort.LocalEndPoint!).Port);
     }
 
     /// <summary>Has three nodes elect a master while a fake peer on the given port is announced repeatedly.</summary>
-    private async Task ElectBesideAsync(int port)
+    private async Task ElectWithFakePeerAsync(int port)
     {
         var ghost = AnnouncementCodec.Encode(
-            VotingStart.ClusterIdOf("test"), new VotingMember(new MemberId(666), "ghost", "127.0.0.1", port, 1));
+            VotingStartup.GetClusterId("test"), new VotingMember(new MemberId(666), "ghost", "127.0.0.1", port, 1));
         using var sender = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { EnableBroadcast = true };
         var target = new IPEndPoint(IPAddress.Parse("127.255.255.255"), _network.BroadcastPort);
         var nodes = new List<VotingNode>();

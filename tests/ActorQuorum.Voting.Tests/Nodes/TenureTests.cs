@@ -10,18 +10,18 @@ public sealed class TenureTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await _network.EndAsync();
+    public async Task DisposeAsync() => await _network.StopAsync();
 
     [SkippableFact]
     public async Task A_returning_slave_does_not_make_the_master_run_its_script_again()
     {
         Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
         using var shell = new ScriptDirectory();
-        var log = shell.PathOf("log");
+        var log = shell.GetPath("log");
         var up = shell.Write("up", $"#!/bin/sh\necho \"up $ACTORQUORUM_EPOCH\" >> '{log}'\n");
         var down = shell.Write("down", $"#!/bin/sh\necho \"down $ACTORQUORUM_EPOCH\" >> '{log}'\n");
-        var optionsOfB = _network.OptionsOf("B") with { DataDirectory = shell.PathOf("b") };
-        var a = await _network.StartAsync(_network.OptionsOf("A") with { Roles = new() { OnLeader = up, OnFollower = down } });
+        var optionsOfB = _network.CreateOptions("B") with { DataDirectory = shell.GetPath("b") };
+        var a = await _network.StartAsync(_network.CreateOptions("A") with { Roles = new() { OnLeader = up, OnFollower = down } });
         await VotingNetwork.UntilMasterAsync(a);
         var b = await _network.StartAsync(optionsOfB);
         await VotingNetwork.UntilMasterAsync(a, b);
@@ -30,15 +30,15 @@ public sealed class TenureTests : IAsyncLifetime
         var epoch = a.Status.Epoch;
 
         await b.StopAsync();
-        var again = await _network.StartAsync(optionsOfB);
+        var restarted = await _network.StartAsync(optionsOfB);
         await VotingNetwork.UntilAsync(() => a.Status.Epoch > epoch, "the master continues in a higher epoch");
-        await VotingNetwork.UntilMasterAsync(a, again, c);
+        await VotingNetwork.UntilMasterAsync(a, restarted, c);
         await a.StopAsync();
 
-        var ran = await File.ReadAllLinesAsync(log);
-        ran.Length.ShouldBe(2, string.Join("\n", _network.Loggers.Lines));
-        ran[0].ShouldStartWith("up ");
-        ran[1].ShouldBe($"down {a.Status.Epoch}");
+        var scriptLog = await File.ReadAllLinesAsync(log);
+        scriptLog.Length.ShouldBe(2, string.Join("\n", _network.Loggers.Lines));
+        scriptLog[0].ShouldStartWith("up ");
+        scriptLog[1].ShouldBe($"down {a.Status.Epoch}");
         _network.Loggers.Lines.Count(line => line.StartsWith("A set A as new master", StringComparison.Ordinal)).ShouldBe(1);
     }
 }

@@ -10,7 +10,7 @@ internal sealed class VotingNetwork
     public RecordingLog Loggers { get; } = new();
 
     /// <summary>Returns settings with the shortest timeouts that are still reliable on a busy machine.</summary>
-    public VotingNodeOptions OptionsOf(string name) => new()
+    public VotingNodeOptions CreateOptions(string name) => new()
     {
         Name = name,
         ClusterName = "test",
@@ -26,13 +26,13 @@ internal sealed class VotingNetwork
     };
 
     /// <summary>Returns settings with a long discovery window, so that a test can act before the node becomes master.</summary>
-    public VotingNodeOptions SlowOptionsOf(string name)
+    public VotingNodeOptions CreateSlowOptions(string name)
     {
-        var options = OptionsOf(name);
+        var options = CreateOptions(name);
         return options with { Election = options.Election with { DiscoveryWindow = TimeSpan.FromSeconds(5) } };
     }
 
-    public Task<VotingNode> StartAsync(string name) => StartAsync(OptionsOf(name));
+    public Task<VotingNode> StartAsync(string name) => StartAsync(CreateOptions(name));
 
     public async Task<VotingNode> StartAsync(VotingNodeOptions options)
     {
@@ -49,7 +49,7 @@ internal sealed class VotingNetwork
                 && slave.Status.Master == master.Status.Name && slave.Status.Epoch == master.Status.Epoch),
         $"{master.Status.Name} is the master of {slaves.Length} other nodes");
 
-    public async Task EndAsync()
+    public async Task StopAsync()
     {
         foreach (var node in _nodes) await node.DisposeAsync();
         Loggers.Defects.ShouldBeEmpty();

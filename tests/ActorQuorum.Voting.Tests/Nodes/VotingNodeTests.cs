@@ -11,7 +11,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await _network.EndAsync();
+    public async Task DisposeAsync() => await _network.StopAsync();
 
     [Theory]
     [InlineData(NodeRuntime.Loop)]
@@ -20,7 +20,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-1")]
     public async Task Three_nodes_find_each_other_and_elect_the_oldest(NodeRuntime runtime)
     {
-        var (a, b, c) = await StartThree(runtime);
+        var (a, b, c) = await StartThreeAsync(runtime);
         await VotingNetwork.UntilMasterAsync(a, b, c);
         a.Status.Connected.ShouldBe(["B", "C"]);
         a.Status.Epoch.ShouldBeGreaterThan(0);
@@ -34,8 +34,8 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-12")]
     public async Task A_single_node_becomes_the_master_after_its_discovery_window()
     {
-        var a = await _network.StartAsync(_network.OptionsOf("A") with { Election = new() { DiscoveryWindow = TimeSpan.FromHours(1) } });
-        var b = await _network.StartAsync(_network.OptionsOf("B") with { ClusterName = "alone" });
+        var a = await _network.StartAsync(_network.CreateOptions("A") with { Election = new() { DiscoveryWindow = TimeSpan.FromHours(1) } });
+        var b = await _network.StartAsync(_network.CreateOptions("B") with { ClusterName = "alone" });
         await VotingNetwork.UntilMasterAsync(b);
         a.Status.Role.ShouldBe(VotingRole.None);
         b.Status.Connected.ShouldBeEmpty();
@@ -46,7 +46,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-8")]
     public async Task The_next_oldest_node_replaces_a_master_that_leaves()
     {
-        var (a, b, c) = await StartThree();
+        var (a, b, c) = await StartThreeAsync();
         await VotingNetwork.UntilMasterAsync(a, b, c);
         var before = a.Status.Epoch;
         await a.LeaveAsync();
@@ -63,13 +63,13 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-7")]
     public async Task A_killed_node_is_lost_until_a_node_with_its_name_returns()
     {
-        var (a, b, c) = await StartThree();
+        var (a, b, c) = await StartThreeAsync();
         await VotingNetwork.UntilMasterAsync(a, b, c);
         await c.StopAsync();
         await VotingNetwork.UntilAsync(() => a.Status.Lost is ["C"], "A lost C");
         await VotingNetwork.UntilMasterAsync(a, b);
-        var again = await _network.StartAsync("C");
-        await VotingNetwork.UntilMasterAsync(a, b, again);
+        var restarted = await _network.StartAsync("C");
+        await VotingNetwork.UntilMasterAsync(a, b, restarted);
         await VotingNetwork.UntilAsync(() => a.Status.Lost.Count == 0 && a.Status.Connected is ["B", "C"], "C is back on another port");
     }
 
@@ -77,11 +77,11 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-5")]
     public async Task A_node_without_a_majority_stops_and_reports_why()
     {
-        var (a, b, c) = await StartThree();
+        var (a, b, c) = await StartThreeAsync();
         await VotingNetwork.UntilMasterAsync(a, b, c);
         await Task.WhenAll(a.StopAsync(), b.StopAsync());
-        var ended = await Should.ThrowAsync<VotingEndedException>(() => c.Completion.WaitAsync(TimeSpan.FromMinutes(1)));
-        ended.End.ShouldBe(VotingEnd.NoMajority);
+        var error = await Should.ThrowAsync<VotingEndedException>(() => c.Completion.WaitAsync(TimeSpan.FromMinutes(1)));
+        error.End.ShouldBe(VotingEnd.NoMajority);
         c.Status.Role.ShouldBe(VotingRole.None);
         _network.Loggers.Has("C dispatches").ShouldBeTrue();
     }
@@ -93,9 +93,9 @@ public sealed class VotingNodeTests : IAsyncLifetime
         var a = await _network.StartAsync("A");
         await VotingNetwork.UntilMasterAsync(a);
         var second = await _network.StartAsync("A");
-        var ended = await Should.ThrowAsync<VotingEndedException>(() => second.Completion.WaitAsync(TimeSpan.FromMinutes(1)));
-        ended.End.ShouldBe(VotingEnd.NameTaken);
-        ended.Message.ShouldContain("name");
+        var error = await Should.ThrowAsync<VotingEndedException>(() => second.Completion.WaitAsync(TimeSpan.FromMinutes(1)));
+        error.End.ShouldBe(VotingEnd.NameTaken);
+        error.Message.ShouldContain("name");
         a.Status.Role.ShouldBe(VotingRole.Master);
         a.Completion.IsCompleted.ShouldBeFalse();
     }
@@ -104,13 +104,13 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-9")]
     public async Task Role_changes_start_with_the_current_role_and_complete_when_the_node_stops()
     {
-        var a = await _network.StartAsync(_network.SlowOptionsOf("A"));
-        var heard = CollectAsync(a);
+        var a = await _network.StartAsync(_network.CreateSlowOptions("A"));
+        var changes = CollectAsync(a);
         await VotingNetwork.UntilMasterAsync(a);
         var late = CollectAsync(a);
         var (formation, epoch) = (a.Status.Formation, a.Status.Epoch);
         await a.LeaveAsync();
-        (await heard).Select(change => (change.Previous, change.Role, change.Master)).ShouldBe(
+        (await changes).Select(change => (change.Previous, change.Role, change.Master)).ShouldBe(
         [
             (VotingRole.None, VotingRole.None, null), (VotingRole.None, VotingRole.Master, "A"), (VotingRole.Master, VotingRole.None, null),
         ]);
@@ -123,13 +123,13 @@ public sealed class VotingNodeTests : IAsyncLifetime
     public async Task A_busy_port_is_logged_and_the_next_free_one_is_used()
     {
         var a = await _network.StartAsync("A");
-        var busy = PortOf(a);
-        var b = await _network.StartAsync(_network.OptionsOf("B") with { Name = null, Port = busy });
-        PortOf(b).ShouldBeGreaterThan(busy);
-        b.Status.Name.ShouldBe($"{Environment.MachineName}:{PortOf(b)}");
+        var busy = GetPort(a);
+        var b = await _network.StartAsync(_network.CreateOptions("B") with { Name = null, Port = busy });
+        GetPort(b).ShouldBeGreaterThan(busy);
+        b.Status.Name.ShouldBe($"{Environment.MachineName}:{GetPort(b)}");
         _network.Loggers.Has($"Port {busy} is in use").ShouldBeTrue();
         await Should.ThrowAsync<IOException>(
-            () => _network.StartAsync(_network.OptionsOf("C") with { Port = busy, TakesNextFreePort = false }));
+            () => _network.StartAsync(_network.CreateOptions("C") with { Port = busy, TakesNextFreePort = false }));
     }
 
     [Fact]
@@ -139,16 +139,16 @@ public sealed class VotingNodeTests : IAsyncLifetime
         var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
         try
         {
-            var options = _network.OptionsOf("A") with { DataDirectory = directory.FullName };
+            var options = _network.CreateOptions("A") with { DataDirectory = directory.FullName };
             var a = await _network.StartAsync(options);
             await VotingNetwork.UntilMasterAsync(a);
             var before = a.Status.Epoch;
             (await Should.ThrowAsync<IOException>(() => _network.StartAsync(options with { Name = "B" }))).Message.ShouldContain("in use");
             await a.LeaveAsync();
-            var again = await _network.StartAsync(options);
-            await VotingNetwork.UntilMasterAsync(again);
-            again.Status.Epoch.ShouldBeGreaterThan(before);
-            await again.StopAsync();
+            var restarted = await _network.StartAsync(options);
+            await VotingNetwork.UntilMasterAsync(restarted);
+            restarted.Status.Epoch.ShouldBeGreaterThan(before);
+            await restarted.StopAsync();
         }
         finally
         {
@@ -160,12 +160,12 @@ public sealed class VotingNodeTests : IAsyncLifetime
     public async Task A_failed_disk_stops_the_node_before_it_becomes_the_master()
     {
         var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
-        var a = await VotingNode.StartAsync(_network.SlowOptionsOf("A") with { DataDirectory = directory.FullName }, new RecordingLog());
-        var heard = CollectAsync(a);
+        var a = await VotingNode.StartAsync(_network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLog());
+        var changes = CollectAsync(a);
         directory.Delete(recursive: true);
         await Should.ThrowAsync<IOException>(() => a.Completion.WaitAsync(Eventually.Deadline));
         a.Completion.IsFaulted.ShouldBeTrue();
-        (await heard).ShouldAllBe(change => change.Role == VotingRole.None);
+        (await changes).ShouldAllBe(change => change.Role == VotingRole.None);
         await a.DisposeAsync();
     }
 
@@ -176,25 +176,25 @@ public sealed class VotingNodeTests : IAsyncLifetime
         var a = await _network.StartAsync("A");
         var b = await _network.StartAsync("B");
         await VotingNetwork.UntilMasterAsync(a, b);
-        await VotingNetwork.UntilAsync(() => ValueOf(a, "actorquorum.discovery.datagrams", "own") > 0, "its own datagrams are counted");
-        ValueOf(a, "actorquorum.voting.master").ShouldBe(1);
-        ValueOf(b, "actorquorum.voting.master").ShouldBe(0);
-        ValueOf(a, "actorquorum.voting.connected").ShouldBe(1);
-        ValueOf(a, "actorquorum.discovery.announcements").ShouldBeGreaterThan(0);
-        ValueOf(a, "actorquorum.discovery.datagrams", "too-large").ShouldBe(0);
+        await VotingNetwork.UntilAsync(() => GetMetric(a, "actorquorum.discovery.datagrams", "own") > 0, "its own datagrams are counted");
+        GetMetric(a, "actorquorum.voting.master").ShouldBe(1);
+        GetMetric(b, "actorquorum.voting.master").ShouldBe(0);
+        GetMetric(a, "actorquorum.voting.connected").ShouldBe(1);
+        GetMetric(a, "actorquorum.discovery.announcements").ShouldBeGreaterThan(0);
+        GetMetric(a, "actorquorum.discovery.datagrams", "too-large").ShouldBe(0);
     }
 
     [Fact]
     public async Task The_documentation_lists_exactly_the_existing_instruments()
     {
         using var reader = new MetricReader(await _network.StartAsync("A"));
-        DocumentedInstruments.Under("## A node of the constant election").ShouldBe(DocumentedInstruments.Of(reader));
+        DocumentedInstruments.FromSection("## A node of the constant election").ShouldBe(DocumentedInstruments.FromReader(reader));
     }
 
     [Fact]
     public async Task Invalid_settings_are_refused_before_anything_is_opened()
     {
-        var good = _network.OptionsOf("A");
+        var good = _network.CreateOptions("A");
         VotingNodeOptions[] bad =
         [
             good with { Port = -1 }, good with { Port = 65536 }, good with { BroadcastPort = 0 }, good with { BroadcastAddress = "::1" },
@@ -219,10 +219,10 @@ public sealed class VotingNodeTests : IAsyncLifetime
         await Should.ThrowAsync<ArgumentException>(() => _network.StartAsync(new string('x', 301)));
     }
 
-    private static int PortOf(VotingNode node) =>
+    private static int GetPort(VotingNode node) =>
         int.Parse(node.Status.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
 
-    private static double ValueOf(VotingNode node, string instrument, string? verdict = null)
+    private static double GetMetric(VotingNode node, string instrument, string? verdict = null)
     {
         using var reader = new MetricReader(node);
         return reader.Collect().Where(family => family.Name == instrument).SelectMany(family => family.Series)
@@ -236,12 +236,12 @@ public sealed class VotingNodeTests : IAsyncLifetime
         return changes;
     }
 
-    private async Task<(VotingNode A, VotingNode B, VotingNode C)> StartThree(NodeRuntime runtime = NodeRuntime.Loop)
+    private async Task<(VotingNode A, VotingNode B, VotingNode C)> StartThreeAsync(NodeRuntime runtime = NodeRuntime.Loop)
     {
-        var a = await Start("A");
-        var b = await Start("B");
-        return (a, b, await Start("C"));
+        var a = await StartNodeAsync("A");
+        var b = await StartNodeAsync("B");
+        return (a, b, await StartNodeAsync("C"));
 
-        Task<VotingNode> Start(string name) => _network.StartAsync(_network.OptionsOf(name) with { Runtime = runtime });
+        Task<VotingNode> StartNodeAsync(string name) => _network.StartAsync(_network.CreateOptions(name) with { Runtime = runtime });
     }
 }

@@ -11,10 +11,10 @@ public sealed class PastVotingSeedTests
     [InlineData(1725, 4, "some nodes did not count a lost member because they had newer messages from it")]
     [InlineData(285, 5, "a replaced member had claimed a higher epoch than its master, and ignored the master afterwards")]
     [InlineData(1098, 5, "only a new member had the newest roster, and nodes with an older roster did not vote for it")]
-    public void A_seed_that_found_a_bug_passes_now(ulong seed, int nodes, string showed)
+    public void A_seed_that_found_a_bug_passes_now(ulong seed, int nodes, string bug)
     {
         var report = new VotingSimulationRun(new() { Seed = seed, Nodes = nodes, Duration = TimeSpan.FromSeconds(20) }).Execute();
-        report.Reached.Masterships.ShouldBeGreaterThan(0, showed);
+        report.Coverage.Masterships.ShouldBeGreaterThan(0, bug);
     }
 
     [Fact]

@@ -67,7 +67,7 @@ public sealed class ScenarioTests
     [Trait("Row", "QC-6")]
     public void One_of_three_nodes_leaves_and_returns()
     {
-        Three_agree();
+        StartThreeAndElect();
         _cluster["C"].Leave();
         _cluster.RunUntilAgreed(2, "A", "B");
         _cluster["C"].Start(9999);
@@ -78,7 +78,7 @@ public sealed class ScenarioTests
     [Trait("Row", "QC-7")]
     public void A_killed_node_is_reported_as_lost()
     {
-        Three_agree();
+        StartThreeAndElect();
         _cluster["C"].Crash();
         _cluster.RunFor(2);
         Others("A").ShouldBe(["B:Live", "C:Lost"]);
@@ -89,7 +89,7 @@ public sealed class ScenarioTests
     [Trait("Row", "QC-6")]
     public void A_node_that_left_is_not_reported_as_lost()
     {
-        Three_agree();
+        StartThreeAndElect();
         _cluster["C"].Leave();
         _cluster.RunFor(2);
         Others("A").ShouldBe(["B:Live"]);
@@ -140,19 +140,19 @@ public sealed class ScenarioTests
     {
         StartTogether(4);
         _cluster.RunUntilAgreed(3, "A", "B", "C", "D");
-        var masterships = _cluster.Reached.Masterships;
+        var masterships = _cluster.Coverage.Masterships;
         _cluster["D"].Crash();
         _cluster.RunFor(5);
         _cluster["A"].IsActing.ShouldBeTrue();
-        _cluster.Reached.Masterships.ShouldBe(masterships);
-        _cluster.Reached.StepDowns.ShouldBe(0);
+        _cluster.Coverage.Masterships.ShouldBe(masterships);
+        _cluster.Coverage.StepDowns.ShouldBe(0);
     }
 
     [Fact]
     [Trait("Row", "QC-8")]
     public void The_next_oldest_node_takes_over_when_the_master_leaves()
     {
-        Three_agree();
+        StartThreeAndElect();
         _cluster["A"].Leave();
         _cluster.RunUntil(() => _cluster["B"].IsActing, "B is master", 0.5).ShouldBeLessThan(TimeSpan.FromSeconds(0.5));
         _cluster.RunUntilAgreed(2, "B", "C");
@@ -168,7 +168,7 @@ public sealed class ScenarioTests
         _cluster.RunUntil(_cluster.IsAgreed, "all agree", 1);
     }
 
-    private void Three_agree()
+    private void StartThreeAndElect()
     {
         StartTogether(3);
         _cluster.RunUntilAgreed(3, "A", "B", "C");

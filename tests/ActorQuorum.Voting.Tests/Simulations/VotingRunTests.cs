@@ -9,7 +9,7 @@ public sealed class VotingRunTests
     [Trait("Row", "QC-14")]
     public void All_guarantees_hold_under_all_faults_for_fifty_seeds()
     {
-        var reached = new VotingCoverage();
+        var coverage = new VotingCoverage();
         var failures = new List<string>();
         var (first, count) = Range();
         for (var seed = first; seed < first + count; seed++)
@@ -17,23 +17,23 @@ public sealed class VotingRunTests
             var run = new VotingSimulationRun(new() { Seed = seed, Nodes = 1 + (int)(seed % 6), Duration = TimeSpan.FromSeconds(20) });
             try
             {
-                reached.Add(run.Execute().Reached);
+                coverage.Add(run.Execute().Coverage);
             }
-            catch (Exception broken) when (broken is not OutOfMemoryException)
+            catch (Exception error) when (error is not OutOfMemoryException)
             {
                 var details = failures.Count == 0 ? string.Join('\n', run.LastEvents) + run.Describe() : "";
-                failures.Add($"seed {seed}: {broken.Message}\n{details}");
+                failures.Add($"seed {seed}: {error.Message}\n{details}");
             }
         }
 
         failures.ShouldBeEmpty(string.Join('\n', failures));
-        reached.Masterships.ShouldBeGreaterThan(50);
-        reached.StepDowns.ShouldBeGreaterThan(20);
-        reached.LeasesLost.ShouldBeGreaterThan(0);
-        reached.FormationSwitches.ShouldBeGreaterThan(0);
-        reached.Dispatches.ShouldBeGreaterThan(0);
-        reached.MinorityStops.ShouldBeGreaterThan(0);
-        reached.NamesRefused.ShouldBeGreaterThan(0);
+        coverage.Masterships.ShouldBeGreaterThan(50);
+        coverage.StepDowns.ShouldBeGreaterThan(20);
+        coverage.LeasesLost.ShouldBeGreaterThan(0);
+        coverage.FormationSwitches.ShouldBeGreaterThan(0);
+        coverage.Dispatches.ShouldBeGreaterThan(0);
+        coverage.MinorityStops.ShouldBeGreaterThan(0);
+        coverage.NamesRefused.ShouldBeGreaterThan(0);
     }
 
     private static (ulong First, ulong Count) Range() =>

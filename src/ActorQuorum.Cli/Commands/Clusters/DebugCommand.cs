@@ -36,35 +36,35 @@ internal static class DebugCommand
             if (parsed.GetValue(node) is null == !parsed.GetValue(all))
                 throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, id or client address) or --all, not both.");
             using var etcd = client.Connect(parsed);
-            var targets = await TargetsAsync(etcd, parsed.GetValue(node));
-            var dumps = await Task.WhenAll(targets.Select(target => AskAsync(etcd, target)));
+            var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));
+            var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(etcd, target)));
             DumpOutput.Print(dumps, client.Format(parsed));
-            return ExitOf(dumps);
+            return GetExitCode(dumps);
         });
         return command;
     }
 
-    private static async Task<Target[]> TargetsAsync(EtcdClient etcd, string? node)
+    private static async Task<Target[]> FindTargetsAsync(EtcdClient etcd, string? node)
     {
         if (node is not null && EndpointAddress.Parse(node) is { } address) return [new("", address)];
         var members = (await etcd.MembersAsync()).Members.OrderBy(member => member.Name, StringComparer.Ordinal).ToArray();
-        if (node is null) return [.. members.Select(TargetOf)];
-        var named = members.FirstOrDefault(member => member.Name == node || Is(member.ID, node));
-        return named is not null
-            ? [TargetOf(named)]
+        if (node is null) return [.. members.Select(ToTarget)];
+        var match = members.FirstOrDefault(member => member.Name == node || MatchesId(member.ID, node));
+        return match is not null
+            ? [ToTarget(match)]
             : throw new CommandFailedException(
                 ExitCode.Failed, $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
     }
 
-    private static bool Is(ulong id, string text) =>
-        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var given) && given == id;
+    private static bool MatchesId(ulong id, string text) =>
+        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var parsedId) && parsedId == id;
 
-    private static Target TargetOf(Member member) => new(
+    private static Target ToTarget(Member member) => new(
         member.Name,
         EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "")
             ?? throw new CommandFailedException(ExitCode.Failed, $"{member.Name} has no valid client address (http://host:port)."));
 
-    private static async Task<NodeDump> AskAsync(EtcdClient etcd, Target target)
+    private static async Task<NodeDump> GetDumpAsync(EtcdClient etcd, Target target)
     {
         using var endpoint = etcd.Open(target.Address);
         try
@@ -73,7 +73,7 @@ internal static class DebugCommand
         }
         catch (CallFailedException e)
         {
-            var found = e.Failure == CallFailure.WrongEndpoint ? await AskEndpointsAsync(etcd, target) : null;
+            var found = e.Failure == CallFailure.WrongEndpoint ? await FindDumpAsync(etcd, target) : null;
             return found ?? new(target.Name, target.Address, null, e.Message);
         }
     }
@@ -82,7 +82,7 @@ internal static class DebugCommand
     /// Looks for the member among the configured endpoints. One of them may be its admin address, which the member list does not
     /// include.
     /// </summary>
-    private static async Task<NodeDump?> AskEndpointsAsync(EtcdClient etcd, Target target)
+    private static async Task<NodeDump?> FindDumpAsync(EtcdClient etcd, Target target)
     {
         foreach (var endpoint in etcd.Endpoints)
         {
@@ -100,7 +100,7 @@ internal static class DebugCommand
         return null;
     }
 
-    private static int ExitOf(NodeDump[] dumps)
+    private static int GetExitCode(NodeDump[] dumps)
     {
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]

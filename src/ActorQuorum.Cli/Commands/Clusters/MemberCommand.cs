@@ -21,9 +21,9 @@ internal static class MemberCommand
 
     private static DocumentedCommand BuildAdd()
     {
-        var added = MemberSyntax.Added();
+        var added = MemberSyntax.NewMembers();
         var learner = new Option<bool>("--learner") { Description = "Add learners, which have no vote until you promote them." };
-        return Changing(
+        return WithChangeAction(
             new(
                 "add",
                 "Adds members. They vote as soon as all of them have caught up. Start each one with `run --join` after this command.",
@@ -51,7 +51,7 @@ internal static class MemberCommand
     private static DocumentedCommand BuildRemove()
     {
         var removed = MemberSyntax.ExistingMembers();
-        return Changing(
+        return WithChangeAction(
             new(
                 "remove",
                 "Removes one or more members in a single change. Stop their processes afterwards.",
@@ -63,17 +63,17 @@ internal static class MemberCommand
             },
             async (parsed, etcd) =>
             {
-                var gone = await FindAsync(etcd, parsed.GetRequiredValue(removed));
-                var request = new MemberRemoveRequest { ID = gone[0].ID, Others = { gone.Skip(1).Select(member => member.ID) } };
+                var targets = await FindAsync(etcd, parsed.GetRequiredValue(removed));
+                var request = new MemberRemoveRequest { ID = targets[0].ID, Others = { targets.Skip(1).Select(member => member.ID) } };
                 var answer = await etcd.MemberRemoveAsync(request);
-                return new(answer.Members, gone, "removed from", answer.Header.ClusterId);
+                return new(answer.Members, targets, "removed from", answer.Header.ClusterId);
             });
     }
 
     private static DocumentedCommand BuildPromote()
     {
         var promoted = MemberSyntax.ExistingMembers();
-        return Changing(
+        return WithChangeAction(
             new("promote", "Turns learners into voters after they have caught up.", "aq member promote n4") { promoted },
             async (parsed, etcd) =>
             {
@@ -101,14 +101,14 @@ internal static class MemberCommand
         {
             if (result.GetResult(peer) is null && result.GetResult(client) is null) result.AddError("Pass --peer, --client or both.");
         });
-        return Changing(command, async (parsed, etcd) =>
+        return WithChangeAction(command, async (parsed, etcd) =>
         {
             var members = await FindAsync(etcd, [parsed.GetRequiredValue(moved)]);
             var request = new MemberUpdateRequest
             {
-                ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.UrlOf(url) : "",
+                ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.ToUrl(url) : "",
             };
-            if (parsed.GetValue(peer) is { } address) request.PeerURLs.Add(MemberSyntax.UrlOf(address));
+            if (parsed.GetValue(peer) is { } address) request.PeerURLs.Add(MemberSyntax.ToUrl(address));
             var answer = await etcd.MemberUpdateAsync(request);
             return new(answer.Members, members, "updated in", answer.Header.ClusterId);
         });
@@ -118,22 +118,22 @@ internal static class MemberCommand
     private static async Task<IReadOnlyList<Member>> FindAsync(Client.EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
-    private static DocumentedCommand Changing(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<Changed>> change)
+    private static DocumentedCommand WithChangeAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<ChangeResult>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
-            var changed = await change(parsed, etcd);
+            var result = await change(parsed, etcd);
             if (client.Format(parsed) != OutputFormat.Simple)
             {
-                MemberOutput.Print(changed.Members, client.Format(parsed));
+                MemberOutput.Print(result.Members, client.Format(parsed));
             }
             else
             {
-                foreach (var member in changed.Named)
-                    Console.WriteLine($"Member {Show.Id(member.ID)} {changed.How} cluster {Show.Id(changed.ClusterId)}");
+                foreach (var member in result.AffectedMembers)
+                    Console.WriteLine($"Member {Show.Id(member.ID)} {result.Verb} cluster {Show.Id(result.ClusterId)}");
             }
 
             return ExitCode.Ok;
@@ -141,5 +141,5 @@ internal static class MemberCommand
         return command;
     }
 
-    private sealed record Changed(IEnumerable<Member> Members, IEnumerable<Member> Named, string How, ulong ClusterId);
+    private sealed record ChangeResult(IEnumerable<Member> Members, IEnumerable<Member> AffectedMembers, string Verb, ulong ClusterId);
 }

@@ -12,7 +12,7 @@ internal static class MemberSyntax
     private const string Scheme = "http://";
 
     /// <summary>Creates the argument for one or more new members, each written as NAME=PEER or NAME=PEER,CLIENT.</summary>
-    public static Argument<AddedMember[]> Added() => new("member")
+    public static Argument<AddedMember[]> NewMembers() => new("member")
     {
         Description = "The member's name, its address for other members, and its address for clients.",
         HelpName = "NAME=PEER,CLIENT",
@@ -36,13 +36,13 @@ internal static class MemberSyntax
         CustomParser = result =>
         {
             var word = result.Tokens[0].Value;
-            if (UrlOf(word) is null) result.AddError($"{name}: '{word}' is not host:port, such as 127.0.0.1:7104.");
+            if (ToUrl(word) is null) result.AddError($"{name}: '{word}' is not host:port, such as 127.0.0.1:7104.");
             return word;
         },
     };
 
     /// <summary>Returns an address as a URL, or null if it is invalid.</summary>
-    public static string? UrlOf(string address) =>
+    public static string? ToUrl(string address) =>
         EndpointAddress.Parse(address) is { } plain && MembersReader.IsHostAndPort(plain) ? Scheme + plain : null;
 
     /// <summary>Finds members by name or id.</summary>
@@ -60,7 +60,7 @@ internal static class MemberSyntax
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var addresses = equals < 0 ? [] : word[(equals + 1)..].Split(',');
         if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
-            || addresses.Any(address => UrlOf(address) is null))
+            || addresses.Any(address => ToUrl(address) is null))
         {
             result.AddError($"'{word}' is not NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
             return null;
@@ -68,7 +68,7 @@ internal static class MemberSyntax
 
         return new AddedMember
         {
-            Name = word[..equals], PeerURL = UrlOf(addresses[0]), ClientURL = addresses.Length > 1 ? UrlOf(addresses[1]) : "",
+            Name = word[..equals], PeerURL = ToUrl(addresses[0]), ClientURL = addresses.Length > 1 ? ToUrl(addresses[1]) : "",
         };
     }
 }

@@ -53,7 +53,7 @@ internal static class SnapshotCommand
                 throw new CommandFailedException(ExitCode.Failed, e.Message, e);
             }
 
-            Print(SnapshotContent.Of(path), client.Format(parsed), path);
+            Print(SnapshotContent.ReadAndVerify(path), client.Format(parsed), path);
             return ExitCode.Ok;
         });
         return command;
@@ -68,10 +68,10 @@ internal static class SnapshotCommand
         {
             file, output.Option,
         };
-        command.SetAction(parsed => OfflineNode.Work(() =>
+        command.SetAction(parsed => OfflineNode.Run(() =>
         {
             var path = parsed.GetRequiredValue(file);
-            Print(SnapshotContent.Of(path), output.Of(parsed), path);
+            Print(SnapshotContent.ReadAndVerify(path), output.GetValue(parsed), path);
             return ExitCode.Ok;
         }));
         return command;
@@ -97,9 +97,9 @@ internal static class SnapshotCommand
         node.AddTo(command);
         command.SetAction(parsed =>
         {
-            var options = node.Options(parsed);
-            if (parsed.GetValue(directory) is { } given) options = options with { DataDirectory = given };
-            return OfflineNode.Work(() => Restore(parsed.GetRequiredValue(file), options));
+            var options = node.LoadOptions(parsed);
+            if (parsed.GetValue(directory) is { } dataDirectory) options = options with { DataDirectory = dataDirectory };
+            return OfflineNode.Run(() => Restore(parsed.GetRequiredValue(file), options));
         });
         return command;
     }
@@ -107,7 +107,7 @@ internal static class SnapshotCommand
     private static int Restore(string file, NodeOptions options)
     {
         var (head, identity) = OfflineNodeStore.Restore(
-            new LocalFileSystem(), LocalFile.OpenToRead(file), file, options,
+            new LocalFileSystem(), LocalFile.OpenRead(file), file, options,
             OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,

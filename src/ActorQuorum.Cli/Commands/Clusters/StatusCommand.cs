@@ -24,21 +24,21 @@ internal static class StatusCommand
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
-            var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => AskAsync(etcd, endpoint)));
+            var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => GetRowAsync(etcd, endpoint)));
             Print(rows, client.Format(parsed));
             if (rows.All(row => row.Status is null) && rows.Any(row => row.Reason == EtcdClient.NoUserMessage))
                 throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
-            return ExitOf(rows);
+            return GetExitCode(rows);
         });
         return command;
     }
 
-    private static async Task<Row> AskAsync(EtcdClient etcd, Endpoint endpoint)
+    private static async Task<Row> GetRowAsync(EtcdClient etcd, Endpoint endpoint)
     {
         try
         {
             var status = await etcd.StatusAsync(endpoint);
-            return new Row(endpoint.Address, await NameAsync(etcd, endpoint, status), status, null);
+            return new Row(endpoint.Address, await GetNameAsync(etcd, endpoint, status), status, null);
         }
         catch (CallFailedException e)
         {
@@ -46,7 +46,7 @@ internal static class StatusCommand
         }
     }
 
-    private static async Task<string> NameAsync(EtcdClient etcd, Endpoint endpoint, StatusResponse status)
+    private static async Task<string> GetNameAsync(EtcdClient etcd, Endpoint endpoint, StatusResponse status)
     {
         var id = status.Header.MemberId;
         try
@@ -89,12 +89,12 @@ internal static class StatusCommand
         Tables.Print(table);
 
         // These columns get a second table, because a single table would be too wide for most terminals.
-        var places = Tables.Create("name", "version", "data directory");
-        places.Columns[^1].NoWrap = false;
+        var details = Tables.Create("name", "version", "data directory");
+        details.Columns[^1].NoWrap = false;
         foreach (var row in rows)
             if (row.Status is { } status)
-                places.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Markup.Escape(status.DataDirectory));
-        if (places.Rows.Count > 0) Tables.Print(places);
+                details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Markup.Escape(status.DataDirectory));
+        if (details.Rows.Count > 0) Tables.Print(details);
     }
 
     private static string[] Cells(Row row, StatusResponse status) =>
@@ -108,7 +108,7 @@ internal static class StatusCommand
         Show.Size(status.DbSize),
     ];
 
-    private static void PrintJson(Row[] rows) => JsonOutput.Print(json => json.Objects(rows, row =>
+    private static void PrintJson(Row[] rows) => JsonOutput.Print(json => json.WriteObjects(rows, row =>
     {
         json.WriteString("endpoint", row.Address);
         if (row.Status is not { } status)
@@ -127,7 +127,7 @@ internal static class StatusCommand
         json.WriteNumber("size_bytes", status.DbSize);
         json.WriteString("version", Version(status));
         json.WriteString("data_directory", status.DataDirectory);
-        json.Strings("errors", status.Errors);
+        json.WriteStrings("errors", status.Errors);
     }));
 
     /// <summary>The version of ActorQuorum, or of another server with etcd's API.</summary>
@@ -150,7 +150,7 @@ internal static class StatusCommand
     };
 
     /// <summary>Returns an error code if no node knows a leader, so that a script can poll until one is elected.</summary>
-    private static int ExitOf(Row[] rows) => rows.Any(row => row.Status is { Leader: not 0 }) ? ExitCode.Ok : ExitCode.NoQuorum;
+    private static int GetExitCode(Row[] rows) => rows.Any(row => row.Status is { Leader: not 0 }) ? ExitCode.Ok : ExitCode.NoQuorum;
 
     private sealed record Row(string Address, string Name, StatusResponse? Status, string? Reason);
 }

@@ -32,26 +32,26 @@ internal static class ElectCommand
         client.AddTo(command);
         command.SetAction(async (parsed, stop) =>
         {
-            var (keys, election) = (space.Of(parsed), parsed.GetRequiredValue(name));
+            var (keys, election) = (space.GetValue(parsed), parsed.GetRequiredValue(name));
             var output = new KeyOutput(client.Format(parsed), keys);
             if (parsed.GetValue(value) is not { } proposal)
             {
                 using var etcd = client.Connect(parsed);
-                await ObserveAsync(etcd, keys.Stored(election), output, stop);
+                await ObserveAsync(etcd, keys.ToStoredKey(election), output, stop);
                 return ExitCode.Ok;
             }
 
-            await using var led = await session.StartAsync(parsed, client, $"the election {election}");
+            await using var candidate = await session.StartAsync(parsed, client, $"the election {election}");
             var request = new CampaignRequest
             {
-                Name = keys.Stored(election), Value = ByteString.CopyFromUtf8(proposal), Lease = led.Lease.Id,
+                Name = keys.ToStoredKey(election), Value = ByteString.CopyFromUtf8(proposal), Lease = candidate.Lease.Id,
             };
-            var key = await led.WinAsync(
-                keys, election, (node, options) => node.Election.CampaignAsync(request, options), won => won.Leader.Key,
+            var key = await candidate.AcquireAsync(
+                keys, election, (node, options) => node.Election.CampaignAsync(request, options), response => response.Leader.Key,
                 Timeout.InfiniteTimeSpan);
             if (key is null) return ExitCode.Failed;
             output.Print(key, isCount: false, isValueOnly: false);
-            await led.HoldAsync();
+            await candidate.HoldAsync();
             return ExitCode.Ok;
         });
         return command;
@@ -61,12 +61,12 @@ internal static class ElectCommand
     {
         KeyValue? last = null;
         var request = new LeaderRequest { Name = name };
-        return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), seen =>
+        return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), response =>
         {
             // After a failover, the new stream starts by repeating the current leader.
-            if (seen.Kv.Equals(last)) return;
-            last = seen.Kv;
-            output.Print(new RangeResponse { Header = seen.Header, Kvs = { seen.Kv }, Count = 1 }, isCount: false, isValueOnly: false);
+            if (response.Kv.Equals(last)) return;
+            last = response.Kv;
+            output.Print(new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);
         }, stop);
     }
 }

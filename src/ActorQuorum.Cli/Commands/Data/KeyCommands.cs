@@ -19,14 +19,14 @@ internal static class KeyCommands
             "aq put settings --file settings.json",
             "date | aq put today --file -",
             "aq put --endpoints 127.0.0.1:2391 balance -- -5");
-        var (words, space, client) = (new PutSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        words.AddTo(command);
+        var (syntax, space, client) = (new PutSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        syntax.AddTo(command);
         space.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.Of(parsed);
-            var request = words.Read(parsed, keys);
+            var keys = space.GetValue(parsed);
+            var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
             return new KeyOutput(client.Format(parsed), keys).Print(await etcd.PutAsync(request));
         });
@@ -46,15 +46,15 @@ internal static class KeyCommands
             "aq get \"\" --prefix --namespace shop",
             "aq get greeting --rev 7 -o json",
             "aq get greeting --serializable --endpoints 127.0.0.1:2392");
-        var (words, space, client) = (new RangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        words.AddTo(command);
+        var (syntax, space, client) = (new RangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        syntax.AddTo(command);
         command.Add(valueOnly);
         space.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.Of(parsed);
-            var request = words.Read(parsed, keys);
+            var keys = space.GetValue(parsed);
+            var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
             var answer = await etcd.GetAsync(request);
             return new KeyOutput(client.Format(parsed), keys).Print(answer, request.CountOnly, parsed.GetValue(valueOnly));
@@ -70,14 +70,14 @@ internal static class KeyCommands
             "aq del greeting",
             "aq del user/ --prefix --prev-kv",
             "aq del \"\" --prefix --namespace shop");
-        var (words, space, client) = (new DeleteSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        words.AddTo(command);
+        var (syntax, space, client) = (new DeleteSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        syntax.AddTo(command);
         space.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.Of(parsed);
-            var request = words.Read(parsed, keys);
+            var keys = space.GetValue(parsed);
+            var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
             return new KeyOutput(client.Format(parsed), keys).Print(await etcd.DeleteAsync(request));
         });

@@ -27,7 +27,7 @@ internal static class LeaseCommand
     {
         var time = LeaseSyntax.TimeToLive();
         var id = LeaseSyntax.Option("--id", "The id of the new lease, in hexadecimal. By default, the node chooses one.");
-        return Calling(
+        return WithAction(
             new(
                 "grant",
                 "Grants a lease, and prints its id.",
@@ -38,20 +38,20 @@ internal static class LeaseCommand
             {
                 var request = new LeaseGrantRequest { TTL = parsed.GetRequiredValue(time), ID = parsed.GetValue(id) ?? 0 };
                 var lease = await etcd.LeaseGrantAsync(request);
-                return new(lease.ID, lease.TTL) { Plain = $"lease {LeaseSyntax.Show(lease.ID)} granted with TTL({lease.TTL}s)" };
+                return new(lease.ID, lease.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease.ID)} granted with TTL({lease.TTL}s)" };
             });
     }
 
     private static DocumentedCommand BuildRevoke()
     {
         var id = LeaseSyntax.Id();
-        return Calling(
+        return WithAction(
             new("revoke", "Revokes a lease and deletes its keys.", "aq lease revoke 32695410dcc0ca06") { id },
             async (parsed, etcd) =>
             {
                 var lease = parsed.GetRequiredValue(id);
                 await etcd.LeaseRevokeAsync(new() { ID = lease });
-                return new(lease) { Plain = $"lease {LeaseSyntax.Show(lease)} revoked" };
+                return new(lease) { Plain = $"lease {LeaseSyntax.FormatId(lease)} revoked" };
             });
     }
 
@@ -78,8 +78,8 @@ internal static class LeaseCommand
                 using var etcd = client.Connect(parsed);
                 var renewed = await etcd.LeaseKeepAliveAsync(lease);
                 if (renewed.TTL <= 0)
-                    throw new CommandFailedException(ExitCode.Failed, $"lease {LeaseSyntax.Show(lease)} expired or revoked.");
-                new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.Show(lease)} keepalived with TTL({renewed.TTL})" }
+                    throw new CommandFailedException(ExitCode.Failed, $"lease {LeaseSyntax.FormatId(lease)} expired or revoked.");
+                new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease)} keepalived with TTL({renewed.TTL})" }
                     .Print(client.Format(parsed));
                 if (parsed.GetValue(once)) return ExitCode.Ok;
                 await Task.Delay(
@@ -113,10 +113,10 @@ internal static class LeaseCommand
             id, keys,
         };
         command.Aliases.Add("timetolive");
-        return Calling(command, async (parsed, etcd) =>
+        return WithAction(command, async (parsed, etcd) =>
         {
             var lease = await etcd.LeaseTimeToLiveAsync(new() { ID = parsed.GetRequiredValue(id), Keys = parsed.GetValue(keys) });
-            var name = LeaseSyntax.Show(lease.ID);
+            var name = LeaseSyntax.FormatId(lease.ID);
             if (lease.TTL < 0) return new(lease.ID) { Plain = $"lease {name} already expired" };
             var attached = parsed.GetValue(keys)
                 ? $", attached keys([{string.Join(' ', lease.Keys.Select(key => PairTable.Text(key)))}])"
@@ -129,7 +129,7 @@ internal static class LeaseCommand
         });
     }
 
-    private static DocumentedCommand Calling(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call)
+    private static DocumentedCommand WithAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);

@@ -36,20 +36,20 @@ internal static class LockCommand
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var (keys, lockName) = (space.Of(parsed), parsed.GetRequiredValue(name));
-            await using var held = await session.StartAsync(parsed, client, $"the lock {lockName}");
+            var (keys, lockName) = (space.GetValue(parsed), parsed.GetRequiredValue(name));
+            await using var lockSession = await session.StartAsync(parsed, client, $"the lock {lockName}");
 
             // Locks and elections use the same key layout. Campaign is used because, unlike Lock, it can store the holder's name.
             var request = new CampaignRequest
             {
-                Name = keys.Stored(lockName), Lease = held.Lease.Id, Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
+                Name = keys.ToStoredKey(lockName), Lease = lockSession.Lease.Id, Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
             };
-            var key = await held.WinAsync(
-                keys, lockName, (node, options) => node.Election.CampaignAsync(request, options), won => won.Leader.Key, wait.Of(parsed));
+            var key = await lockSession.AcquireAsync(
+                keys, lockName, (node, options) => node.Election.CampaignAsync(request, options), response => response.Leader.Key, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
             if (parsed.GetValue(words) is { Length: > 0 } run)
             {
-                return await GuardedProcess.RunAsync(run, held, new()
+                return await GuardedProcess.RunAsync(run, lockSession, new()
                 {
                     ["ACTORQUORUM_LOCK"] = lockName,
                     ["ACTORQUORUM_LOCK_TOKEN"] = key.Kvs[0].CreateRevision.ToString(CultureInfo.InvariantCulture),
@@ -57,7 +57,7 @@ internal static class LockCommand
             }
 
             new KeyOutput(client.Format(parsed), keys).Print(key, isCount: false, isValueOnly: false);
-            await held.HoldAsync();
+            await lockSession.HoldAsync();
             return ExitCode.Ok;
         });
         return command;

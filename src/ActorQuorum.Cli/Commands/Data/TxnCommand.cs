@@ -42,12 +42,12 @@ internal static class TxnCommand
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.Of(parsed);
+            var keys = space.GetValue(parsed);
             var txn = Read(parsed.GetValue(file), parsed.GetValue(interactive), keys);
 
             // Connect after reading, so that time spent typing does not count against the timeout.
             using var etcd = client.Connect(parsed);
-            return new KeyOutput(client.Format(parsed), keys).Print(await etcd.TxnAsync(txn, Writes(txn)));
+            return new KeyOutput(client.Format(parsed), keys).Print(await etcd.TxnAsync(txn, HasWrites(txn)));
         });
         return command;
     }
@@ -64,7 +64,7 @@ internal static class TxnCommand
         try
         {
             using var reader = File.OpenText(path);
-            return new TxnScript(reader, keys, conversation: null).Read();
+            return new TxnScript(reader, keys, prompts: null).Read();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -72,6 +72,6 @@ internal static class TxnCommand
         }
     }
 
-    private static bool Writes(TxnRequest txn) =>
+    private static bool HasWrites(TxnRequest txn) =>
         txn.Success.Concat(txn.Failure).Any(request => request.RequestCase != RequestOp.RequestOneofCase.RequestRange);
 }

@@ -32,7 +32,7 @@ internal static class WatchCommand
         client.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var keys = space.Of(parsed);
+            var keys = space.GetValue(parsed);
             var (first, end) = span.Read(parsed, keys);
             var request = new WatchCreateRequest
             {

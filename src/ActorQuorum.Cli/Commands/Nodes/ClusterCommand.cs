@@ -10,11 +10,11 @@ internal static class ClusterCommand
     {
         var nodes = new Option<int?>("--nodes")
         {
-            Description = $"The number of nodes, from 1 to {PortPlan.MaximumNodes} [default: 3, or as in --data-dir].", HelpName = "N",
+            Description = $"The number of nodes, from 1 to {PortPlan.MaxNodes} [default: 3, or as in --data-dir].", HelpName = "N",
         };
         var directory = new Option<string?>("--data-dir")
         {
-            Description = $"The directory for the nodes' configuration and data [default: {ClusterFiles.UsualDirectory}].",
+            Description = $"The directory for the nodes' configuration and data [default: {ClusterFiles.DefaultDirectory}].",
             HelpName = "DIR",
             Recursive = true,
         };
@@ -38,10 +38,10 @@ internal static class ClusterCommand
         };
         command.SetAction((parsed, _) =>
         {
-            var files = ClusterFiles.In(parsed.GetValue(directory) ?? ClusterFiles.UsualDirectory);
-            var members = files.WriteOrRead(
-                InRange(parsed, nodes, PortPlan.MaximumNodes),
-                InRange(parsed, basePort, PortPlan.MaximumBasePort),
+            var files = ClusterFiles.In(parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory);
+            var members = files.GetOrCreateMembers(
+                InRange(parsed, nodes, PortPlan.MaxNodes),
+                InRange(parsed, basePort, PortPlan.MaxBasePort),
                 parsed.GetValue(tls));
             return new ProcessCluster(members, files, parsed.GetValue(debug)).RunAsync();
         });
@@ -58,7 +58,7 @@ internal static class ClusterCommand
         command.SetAction(async (parsed, _) =>
         {
             await ClusterControl.SendAsync(
-                parsed.GetValue(directory) ?? ClusterFiles.UsualDirectory, $"{verb} {parsed.GetRequiredValue(node)}");
+                parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory, $"{verb} {parsed.GetRequiredValue(node)}");
             return ExitCode.Ok;
         });
         return command;

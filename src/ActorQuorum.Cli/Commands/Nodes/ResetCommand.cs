@@ -20,8 +20,8 @@ internal static class ResetCommand
         node.AddTo(command);
         command.SetAction((parsed, _) =>
         {
-            var options = node.Options(parsed);
-            return OfflineNode.WorkAsync(
+            var options = node.LoadOptions(parsed);
+            return OfflineNode.RunAsync(
                 () => Reset(node, parsed, options), inUse => ResetAsync(node, parsed, options, new(options, inUse)));
         });
         return command;
@@ -29,9 +29,9 @@ internal static class ResetCommand
 
     private static int Reset(OfflineNode node, ParseResult parsed, NodeOptions options)
     {
-        using var stopped = OfflineNodeStore.Open(new LocalFileSystem(), options);
-        node.Ask(parsed, Warning(options));
-        stopped.Reset(OfflineNode.NewIncarnation);
+        using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
+        node.Confirm(parsed, Warning(options));
+        store.Reset(OfflineNode.NewIncarnation);
         Console.WriteLine(
             $"""
             {options.Name} is empty. When it starts, it rejoins its cluster instead of forming a new one, and can vote once readmitted.
@@ -42,9 +42,9 @@ internal static class ResetCommand
 
     private static async Task<int> ResetAsync(OfflineNode node, ParseResult parsed, NodeOptions options, RunningNode running)
     {
-        using var asked = running;
-        await running.LookAsync();
-        node.Ask(parsed, Warning(options));
+        using var connection = running;
+        await running.GetDumpAsync();
+        node.Confirm(parsed, Warning(options));
         await running.ResetAsync();
         Console.WriteLine(
             $"""

@@ -63,7 +63,7 @@ internal static class RunCommand
     private static async Task<int> RunAsync(string config, string? name, string? runtime, string? join, bool debug, bool follow)
     {
         if (follow)
-            ParentDeath.KillsThisProcess();
+            ParentDeath.KillOnParentExit();
         var options = NodeOptionsReader.Load(config, name);
         if (runtime is { } chosen)
             options = options with { Runtime = SettingsReader.Runtimes[chosen] };

@@ -22,12 +22,12 @@ internal static class SoloCommand
         node.AddTo(command);
         command.SetAction((parsed, _) =>
         {
-            var options = node.Options(parsed);
+            var options = node.LoadOptions(parsed);
             string Warning(long lastIndex) =>
                 $"{options.Name} will leave its cluster permanently. "
                 + $"It continues alone with its entries up to {lastIndex}, and the others continue without it.";
-            return OfflineNode.WorkAsync(
-                () => MakeSolo(node, parsed, options, held => Warning(held.LastIndex)),
+            return OfflineNode.RunAsync(
+                () => MakeSolo(node, parsed, options, state => Warning(state.LastIndex)),
                 inUse => MakeSoloAsync(node, parsed, new(options, inUse), Warning));
         });
         return command;
@@ -45,8 +45,8 @@ internal static class SoloCommand
         node.AddTo(command);
         command.SetAction(parsed =>
         {
-            var options = node.Options(parsed);
-            return OfflineNode.Work(() => MakeSolo(node, parsed, options, _ =>
+            var options = node.LoadOptions(parsed);
+            return OfflineNode.Run(() => MakeSolo(node, parsed, options, _ =>
                 $"""
                 WARNING. This creates a new cluster from the data on {options.Name} alone. Continue only if a majority of the members is
                 permanently lost. Choose the surviving node with the highest term, and then the longest log. To compare the nodes, run
@@ -59,13 +59,13 @@ internal static class SoloCommand
     private static int MakeSolo(
         OfflineNode node, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
     {
-        using var stopped = OfflineNodeStore.Open(new LocalFileSystem(), options);
-        var held = stopped.Read();
-        Describe(held.LastIndex, held.LastTerm, held.Term, held.CommittedIndex, held.CommittedIndex == 0
+        using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
+        var state = store.Read();
+        Describe(state.LastIndex, state.LastTerm, state.Term, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
-            : $"up to entry {held.CommittedIndex}, revision {held.Snapshot.Revision}: committed, according to the newest snapshot");
-        node.Ask(parsed, warning(held));
-        var identity = stopped.MakeSolo(held, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
+            : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
+        node.Confirm(parsed, warning(state));
+        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "
@@ -75,16 +75,16 @@ internal static class SoloCommand
 
     private static async Task<int> MakeSoloAsync(OfflineNode node, ParseResult parsed, RunningNode running, Func<long, string> warning)
     {
-        using var asked = running;
-        var seen = await running.LookAsync();
+        using var connection = running;
+        var dump = await running.GetDumpAsync();
         Describe(
-            seen.LastIndex, seen.LastTerm, seen.Term, seen.CommitIndex,
-            $"up to entry {seen.CommitIndex}: committed, according to the running node");
-        node.Ask(parsed, warning(seen.LastIndex));
+            dump.LastIndex, dump.LastTerm, dump.Term, dump.CommitIndex,
+            $"up to entry {dump.CommitIndex}: committed, according to the running node");
+        node.Confirm(parsed, warning(dump.LastIndex));
         var answer = await running.MakeSoloAsync();
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{seen.Name} now forms cluster {answer.Header.ClusterId:x16} alone, in term {answer.Header.RaftTerm} or later. "
+            $"{dump.Name} now forms cluster {answer.Header.ClusterId:x16} alone, in term {answer.Header.RaftTerm} or later. "
             + $"It is still running. You can add members now."));
         return ExitCode.Ok;
     }

@@ -13,30 +13,30 @@ namespace ActorQuorum.Cli.Commands.Nodes;
 /// <summary><c>vote</c>: runs one node of the constant election in this process, without a configuration file.</summary>
 internal static class VoteCommand
 {
-    private static readonly VotingNodeOptions Usual = new();
+    private static readonly VotingNodeOptions Defaults = new();
 
     private static readonly Argument<string> Address = new("ADDRESS")
     {
         Description = "The address to listen on for other nodes. 0.0.0.0 means all addresses.",
-        DefaultValueFactory = _ => Usual.ListenAddress,
+        DefaultValueFactory = _ => Defaults.ListenAddress,
     };
 
     private static readonly Argument<int> Port = new("PORT")
     {
         Description = "The TCP port to listen on. If it is in use, the next free port is used.",
-        DefaultValueFactory = _ => Usual.Port,
+        DefaultValueFactory = _ => Defaults.Port,
         CustomParser = ParsePort,
     };
 
     private static readonly Argument<string> BroadcastAddress = new("BROADCAST-ADDRESS")
     {
-        Description = "The UDP broadcast address for finding other nodes.", DefaultValueFactory = _ => Usual.BroadcastAddress,
+        Description = "The UDP broadcast address for finding other nodes.", DefaultValueFactory = _ => Defaults.BroadcastAddress,
     };
 
     private static readonly Argument<int> BroadcastPort = new("BROADCAST-PORT")
     {
         Description = "The UDP port for broadcasts, the same on all nodes.",
-        DefaultValueFactory = _ => Usual.BroadcastPort,
+        DefaultValueFactory = _ => Defaults.BroadcastPort,
         CustomParser = ParsePort,
     };
 
@@ -49,7 +49,7 @@ internal static class VoteCommand
     {
         Description = "The name of the cluster. Other clusters are ignored.",
         HelpName = "NAME",
-        DefaultValueFactory = _ => Usual.ClusterName,
+        DefaultValueFactory = _ => Defaults.ClusterName,
     };
 
     private static readonly Option<bool> Debug = new("--debug", "-d") { Description = "Log debug messages too." };
@@ -79,13 +79,13 @@ internal static class VoteCommand
     };
 
     private static readonly DurationOption DiscoveryWindow =
-        new("--discovery-window", "How long a new node looks for peers before it can become the master", Usual.Election.DiscoveryWindow);
+        new("--discovery-window", "How long a new node looks for peers before it can become the master", Defaults.Election.DiscoveryWindow);
 
     private static readonly DurationOption Lost = new(
         "--lost",
         "How long a node can be silent before it is considered lost. Use the same value on all nodes",
-        Usual.Election.Lost,
-        min: Usual.Election.Lost,
+        Defaults.Election.Lost,
+        min: Defaults.Election.Lost,
         max: TimeSpan.FromMinutes(2));
 
     private static readonly Option<string?> Advertise = new("--advertise")
@@ -113,9 +113,9 @@ internal static class VoteCommand
     private static readonly Option<string?> Key = new("--key") { Description = "The private key of the certificate.", HelpName = "FILE" };
 
     // Hidden aliases, for compatibility with similar systems.
-    private static readonly Option<string?> OtherMasterScript = new("--masterScript", "--master_script") { Hidden = true };
-    private static readonly Option<string?> OtherSlaveScript = new("--slaveScript", "--slave_script") { Hidden = true };
-    private static readonly Option<bool> OtherByPort = new("--use_port_instead_of_life_time") { Hidden = true };
+    private static readonly Option<string?> MasterScriptAlias = new("--masterScript", "--master_script") { Hidden = true };
+    private static readonly Option<string?> SlaveScriptAlias = new("--slaveScript", "--slave_script") { Hidden = true };
+    private static readonly Option<bool> ByPortAlias = new("--use_port_instead_of_life_time") { Hidden = true };
 
     public static Command Build()
     {
@@ -132,13 +132,13 @@ internal static class VoteCommand
         {
             Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout,
             ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, Authority, Certificate, Key,
-            OtherMasterScript, OtherSlaveScript, OtherByPort,
+            MasterScriptAlias, SlaveScriptAlias, ByPortAlias,
         };
-        command.SetAction((parsed, _) => VotingProcess.RunAsync(OptionsOf(parsed), new LoggingOptions(), parsed.GetValue(Debug)));
+        command.SetAction((parsed, _) => VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug)));
         return command;
     }
 
-    private static VotingNodeOptions OptionsOf(ParseResult parsed) => new()
+    private static VotingNodeOptions CreateOptions(ParseResult parsed) => new()
     {
         Name = parsed.GetValue(Name),
         ClusterName = parsed.GetValue(Cluster)!,
@@ -148,26 +148,26 @@ internal static class VoteCommand
         BroadcastAddress = parsed.GetValue(BroadcastAddress)!,
         BroadcastPort = parsed.GetValue(BroadcastPort),
         DataDirectory = parsed.GetValue(DataDirectory),
-        Roles = ScriptsOf(parsed),
+        Roles = CreateRoleOptions(parsed),
 
-        Akka = TlsOf(parsed),
+        Akka = CreateTlsConfig(parsed),
 
         // The command must also work without certificates. The node then logs a warning.
         HasInsecurePeers = parsed.GetValue(Certificate) is null,
-        Election = Usual.Election with
+        Election = Defaults.Election with
         {
-            Metric = parsed.GetValue(ByPort) || parsed.GetValue(OtherByPort) ? VotingMetric.Port : VotingMetric.BirthTime,
+            Metric = parsed.GetValue(ByPort) || parsed.GetValue(ByPortAlias) ? VotingMetric.Port : VotingMetric.BirthTime,
             OnMinority = parsed.GetValue(Minority) == "wait" ? OnMinority.Wait : OnMinority.Exit,
-            DiscoveryWindow = DiscoveryWindow.Of(parsed),
-            Lost = Lost.Of(parsed),
+            DiscoveryWindow = DiscoveryWindow.GetValue(parsed),
+            Lost = Lost.GetValue(parsed),
 
             // Scale with --lost, so that the old master still stops acting before a new master can start.
-            StopActing = Usual.Election.StopActing * (Lost.Of(parsed) / Usual.Election.Lost),
+            StopActing = Defaults.Election.StopActing * (Lost.GetValue(parsed) / Defaults.Election.Lost),
         },
     };
 
     /// <summary>Returns Akka's settings for TLS, or null without certificates.</summary>
-    private static Config? TlsOf(ParseResult parsed)
+    private static Config? CreateTlsConfig(ParseResult parsed)
     {
         var (authority, certificate, key) = (parsed.GetValue(Authority), parsed.GetValue(Certificate), parsed.GetValue(Key));
         if (authority is null && certificate is null && key is null) return null;
@@ -187,15 +187,15 @@ internal static class VoteCommand
         $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     /// <summary>Returns the scripts after checking them. Errors use the names of the command-line options.</summary>
-    private static RoleOptions ScriptsOf(ParseResult parsed)
+    private static RoleOptions CreateRoleOptions(ParseResult parsed)
     {
         try
         {
             return new RoleOptions
             {
-                OnLeader = RoleScript.Of("--master-script", parsed.GetValue(MasterScript) ?? parsed.GetValue(OtherMasterScript))?.Path,
-                OnFollower = RoleScript.Of("--slave-script", parsed.GetValue(SlaveScript) ?? parsed.GetValue(OtherSlaveScript))?.Path,
-                Timeout = ScriptTimeout.Of(parsed),
+                OnLeader = RoleScript.Create("--master-script", parsed.GetValue(MasterScript) ?? parsed.GetValue(MasterScriptAlias))?.Path,
+                OnFollower = RoleScript.Create("--slave-script", parsed.GetValue(SlaveScript) ?? parsed.GetValue(SlaveScriptAlias))?.Path,
+                Timeout = ScriptTimeout.GetValue(parsed),
             };
         }
         catch (UnusableScriptException e)

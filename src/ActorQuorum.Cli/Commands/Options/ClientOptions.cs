@@ -7,7 +7,7 @@ using ActorQuorum.Client.Calls;
 namespace ActorQuorum.Cli.Commands.Options;
 
 /// <summary>The common options of commands that talk to a running cluster.</summary>
-internal sealed class ClientOptions(OutputFormat usual)
+internal sealed class ClientOptions(OutputFormat defaultFormat)
 {
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
@@ -23,7 +23,7 @@ internal sealed class ClientOptions(OutputFormat usual)
 
     private readonly TlsOptions _tls = new();
 
-    private readonly OutputOption _output = new(usual);
+    private readonly OutputOption _output = new(defaultFormat);
 
     // Shared by all clients of a command, so that the password is prompted for only once.
     private Login? _login;
@@ -53,20 +53,20 @@ internal sealed class ClientOptions(OutputFormat usual)
         return option;
     }
 
-    public static Login? LoginOf(string? user) => user is null ? Login.OfEnvironment() : Login.Parse(user);
+    public static Login? GetLogin(string? user) => user is null ? Login.FromEnvironment() : Login.Parse(user);
 
-    public EtcdClient Connect(ParseResult parsed) => Connect(parsed, _timeout.Of(parsed));
+    public EtcdClient Connect(ParseResult parsed) => Connect(parsed, _timeout.GetValue(parsed));
 
     /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
-        new(Endpoints(parsed), timeout, _login ??= LoginOf(parsed.GetValue(_user)), _tls.Of(parsed));
+        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _tls.Load(parsed));
 
     public string[] Endpoints(ParseResult parsed) =>
-        parsed.GetValue(_endpoints) is { Length: > 0 } given ? given : EndpointList.OfEnvironment();
+        parsed.GetValue(_endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.FromEnvironment();
 
-    public TimeSpan Timeout(ParseResult parsed) => _timeout.Of(parsed);
+    public TimeSpan Timeout(ParseResult parsed) => _timeout.GetValue(parsed);
 
-    public OutputFormat Format(ParseResult parsed) => _output.Of(parsed);
+    public OutputFormat Format(ParseResult parsed) => _output.GetValue(parsed);
 }
 
 internal sealed class NamespaceOption
@@ -80,5 +80,5 @@ internal sealed class NamespaceOption
 
     public void AddTo(Command command) => command.Add(_option);
 
-    public Keyspace Of(ParseResult parsed) => parsed.GetValue(_option) ?? Keyspace.Default;
+    public Keyspace GetValue(ParseResult parsed) => parsed.GetValue(_option) ?? Keyspace.Default;
 }

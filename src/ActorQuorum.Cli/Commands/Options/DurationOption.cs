@@ -23,7 +23,7 @@ internal sealed class DurationOption : Option<TimeSpan?>
         CustomParser = Parse;
     }
 
-    public TimeSpan Of(ParseResult parsed) => parsed.GetValue(this) ?? _default;
+    public TimeSpan GetValue(ParseResult parsed) => parsed.GetValue(this) ?? _default;
 
     private TimeSpan? Parse(ArgumentResult result)
     {

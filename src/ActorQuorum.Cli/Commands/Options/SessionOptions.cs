@@ -11,10 +11,10 @@ internal sealed class SessionOptions
 
     public void AddTo(Command command) => command.Add(_timeToLive);
 
-    public Task<LeaseSession> StartAsync(ParseResult parsed, ClientOptions client, string what)
+    public Task<LeaseSession> StartAsync(ParseResult parsed, ClientOptions client, string subject)
     {
         // Only the wait for the lock itself can take longer than --timeout.
-        var most = client.Timeout(parsed);
-        return LeaseSession.StartAsync(timeout => client.Connect(parsed, timeout < most ? timeout : most), _timeToLive.Of(parsed), what);
+        var limit = client.Timeout(parsed);
+        return LeaseSession.StartAsync(timeout => client.Connect(parsed, timeout < limit ? timeout : limit), _timeToLive.GetValue(parsed), subject);
     }
 }

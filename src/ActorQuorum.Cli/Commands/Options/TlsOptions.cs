@@ -26,7 +26,7 @@ internal sealed class TlsOptions
 
     /// <summary>Reads the files. Returns null if there are none.</summary>
     /// <exception cref="CommandFailedException">A file cannot be used.</exception>
-    public TlsClient? Of(ParseResult parsed) =>
+    public TlsClient? Load(ParseResult parsed) =>
         TlsClient.Load(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
 
     private static Option<string?> File(string name, string description) => new(name) { Description = description, HelpName = "FILE" };

@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Commands.Tools;
 /// <summary><c>bench</c>: measures the throughput and latency of any etcd-compatible cluster.</summary>
 internal static class BenchCommand
 {
-    private const string OwnNamespace = "bench";
+    private const string BenchNamespace = "bench";
     private const int MaxConnections = 16;
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(10);
 
@@ -59,22 +59,22 @@ internal static class BenchCommand
             "aq bench get --clients 256 --serializable",
             "aq bench mixed --reads 90 --value-bytes 1000 -o json",
             "aq bench put --endpoints 127.0.0.1:2379     # any etcd-compatible server",
-            $"aq del \"\" --prefix --namespace {OwnNamespace}       # deletes the keys of the benchmark")
+            $"aq del \"\" --prefix --namespace {BenchNamespace}       # deletes the keys of the benchmark")
         {
             Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, Endpoints, User,
         };
         Tls.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var plan = PlanOf(parsed);
-            var result = await RunAsync(plan with { Token = await TokenAsync(parsed, plan.Tls) });
-            if (result.Counts.All().Count > 0)
+            var plan = CreatePlan(parsed);
+            var result = await RunAsync(plan with { Token = await GetTokenAsync(parsed, plan.Tls) });
+            if (result.Counts.GetAllLatencies().Count > 0)
             {
-                LoadReport.Print(result, Output.Of(parsed));
+                LoadReport.Print(result, Output.GetValue(parsed));
                 return ExitCode.Ok;
             }
 
-            var reason = result.Counts.Reasons is [var most, ..] ? most.Key : "no response";
+            var reason = result.Counts.Reasons is [var mostFrequent, ..] ? mostFrequent.Key : "no response";
             throw new CommandFailedException(
                 ExitCode.NoQuorum, $"no request succeeded: {reason}. Run `aq status` and check --endpoints.");
         });
@@ -103,17 +103,17 @@ internal static class BenchCommand
         }
     }
 
-    private static async Task<string?> TokenAsync(ParseResult parsed, TlsClient? tls)
+    private static async Task<string?> GetTokenAsync(ParseResult parsed, TlsClient? tls)
     {
-        if (ClientOptions.LoginOf(parsed.GetValue(User)) is not { } login) return null;
-        using var etcd = new EtcdClient(EndpointsOf(parsed), LoginTimeout, login, tls);
+        if (ClientOptions.GetLogin(parsed.GetValue(User)) is not { } login) return null;
+        using var etcd = new EtcdClient(GetEndpoints(parsed), LoginTimeout, login, tls);
         return await etcd.LogInAsync();
     }
 
-    private static string[] EndpointsOf(ParseResult parsed) =>
-        parsed.GetValue(Endpoints) is { Length: > 0 } given ? given : EndpointList.Default;
+    private static string[] GetEndpoints(ParseResult parsed) =>
+        parsed.GetValue(Endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.Default;
 
-    private static LoadPlan PlanOf(ParseResult parsed)
+    private static LoadPlan CreatePlan(ParseResult parsed)
     {
         var kind = parsed.GetRequiredValue(Kind);
         var clients = InRange(parsed, Clients, 1, 10_000);
@@ -121,14 +121,14 @@ internal static class BenchCommand
         return new()
         {
             Kind = kind,
-            Endpoints = EndpointsOf(parsed),
-            Tls = Tls.Of(parsed),
+            Endpoints = GetEndpoints(parsed),
+            Tls = Tls.Load(parsed),
             Token = null,
-            Keyspace = Keyspace.Named(OwnNamespace),
+            Keyspace = Keyspace.Named(BenchNamespace),
             Clients = clients,
             Connections = NumberRange.Check("--connections", connections, 1, clients),
-            Warmup = Warmup.Of(parsed),
-            Duration = Duration.Of(parsed),
+            Warmup = Warmup.GetValue(parsed),
+            Duration = Duration.GetValue(parsed),
             ValueBytes = InRange(parsed, ValueBytes, 0, 1 << 20),
             Keys = InRange(parsed, Keys, 1, 10_000_000),
             ReadShare = kind switch { "put" => 0, "get" => 1, _ => InRange(parsed, Reads, 1, 99) / 100.0 },
@@ -136,8 +136,8 @@ internal static class BenchCommand
         };
     }
 
-    private static Option<int> Number(string name, string description, int usual) =>
-        new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => usual };
+    private static Option<int> Number(string name, string description, int defaultValue) =>
+        new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => defaultValue };
 
     private static int InRange(ParseResult parsed, Option<int> option, int min, int max) =>
         NumberRange.Check(option.Name, parsed.GetRequiredValue(option), min, max);

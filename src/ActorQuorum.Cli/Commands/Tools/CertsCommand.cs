@@ -51,10 +51,10 @@ internal static class CertsCommand
         command.SetAction(parsed =>
         {
             var lifetime = TimeSpan.FromDays(NumberRange.Check("--days", parsed.GetValue(days), 1, 3650));
-            var members = (parsed.GetValue(nodes) ?? []).Concat(parsed.GetValue(config) is { } file ? NodesOf(file) : []).ToArray();
-            var names = parsed.GetValue(users) is { Length: > 0 } given ? given : [DefaultUser];
-            if (names.FirstOrDefault(name => MembersReader.ValidateName(name) is not null) is { } bad)
-                throw new CommandFailedException(ExitCode.Usage, $"--user: the name {MembersReader.ValidateName(bad)}");
+            var members = (parsed.GetValue(nodes) ?? []).Concat(parsed.GetValue(config) is { } file ? LoadNodes(file) : []).ToArray();
+            var names = parsed.GetValue(users) is { Length: > 0 } userNames ? userNames : [DefaultUser];
+            if (names.FirstOrDefault(name => MembersReader.ValidateName(name) is not null) is { } invalidName)
+                throw new CommandFailedException(ExitCode.Usage, $"--user: the name {MembersReader.ValidateName(invalidName)}");
             try
             {
                 Create(parsed.GetRequiredValue(directory), members, names, lifetime);
@@ -91,14 +91,14 @@ internal static class CertsCommand
 
             Clients need:
 
-            {folder.Paths.ExportFor(users[0])}
+            {folder.Paths.GetExportCommand(users[0])}
             """);
     }
 
-    private static IEnumerable<Node> NodesOf(string config) =>
-        NodeOptionsReader.LoadMembers(config).Select(member => new Node(member.Name, [HostOf(member.Peer), HostOf(member.Client)]));
+    private static IEnumerable<Node> LoadNodes(string config) =>
+        NodeOptionsReader.LoadMembers(config).Select(member => new Node(member.Name, [GetHost(member.Peer), GetHost(member.Client)]));
 
-    private static string HostOf(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');
+    private static string GetHost(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');
 
     private static Node? Parse(string word, Action<string> fail)
     {

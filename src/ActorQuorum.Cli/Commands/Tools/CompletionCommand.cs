@@ -20,7 +20,7 @@ internal static class CompletionCommand
         };
         command.SetAction((parsed, _) =>
         {
-            Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.TypedLine()));
+            Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.FormatCommandLine()));
             return Task.FromResult(ExitCode.Ok);
         });
         return command;

@@ -11,7 +11,7 @@ namespace ActorQuorum.Cli.Commands.Tools;
 /// <summary><c>simulate</c>: runs whole clusters with random faults in virtual time. Every run can be repeated with its seed.</summary>
 internal static class SimulateCommand
 {
-    private static readonly TimeSpan Redraw = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500);
 
     public static Command Build()
     {
@@ -56,7 +56,7 @@ internal static class SimulateCommand
         };
         command.SetAction((parsed, cancellationToken) =>
         {
-            var range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds));
+            var range = ParseSeedRange(parsed.GetValue(seed), parsed.GetValue(seeds));
             if (parsed.GetValue(protocol) == "constant")
             {
                 if (parsed.GetValue(view))
@@ -65,7 +65,7 @@ internal static class SimulateCommand
                 {
                     Seed = range.First,
                     Nodes = NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, 100),
-                    Duration = duration.Of(parsed),
+                    Duration = duration.GetValue(parsed),
                     Faults = FaultNames.ParseVoting(parsed.GetValue(faults)!),
                 };
                 return RunVotingAsync(voting, range, parsed.GetValue(trace), cancellationToken);
@@ -73,18 +73,18 @@ internal static class SimulateCommand
 
             var settings = new RunSettings(
                 NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes),
-                duration.Of(parsed),
+                duration.GetValue(parsed),
                 parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, range, parsed.GetValue(trace), cancellationToken);
             if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "pass --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
-                ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.AddressOf(range.First))
+                ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.GetReplayFragment(range.First))
                 : ViewFailureAsync(settings, range, cancellationToken);
         });
         return command;
     }
 
-    private static SeedRange RangeOf(ulong? seed, string? seeds) => (seed, seeds) switch
+    private static SeedRange ParseSeedRange(ulong? seed, string? seeds) => (seed, seeds) switch
     {
         (not null, not null) => throw new CommandFailedException(ExitCode.Usage, "pass --seed or --seeds, not both."),
         ({ } one, null) => new(one, one),
@@ -96,7 +96,7 @@ internal static class SimulateCommand
     {
         using var file = OpenTrace(trace, range);
         if (await FindFailureAsync(settings, file, range, cancellationToken) is not { } failed) return ExitCode.Ok;
-        Explain(failed, settings);
+        PrintFailure(failed, settings);
         return ExitCode.Failed;
     }
 
@@ -104,7 +104,7 @@ internal static class SimulateCommand
     {
         if (await FindFailureAsync(settings, trace: null, range, cancellationToken) is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
-        await ReplaySession.RunAsync(settings.AddressOf(failed.Seed));
+        await ReplaySession.RunAsync(settings.GetReplayFragment(failed.Seed));
         return ExitCode.Failed;
     }
 
@@ -151,48 +151,48 @@ internal static class SimulateCommand
             .StartAsync(async progress =>
             {
                 var bar = progress.AddTask("seeds", maxValue: range.Count);
-                while (await Task.WhenAny(running, Task.Delay(Redraw)) != running) Draw(bar, batch);
-                Draw(bar, batch);
+                while (await Task.WhenAny(running, Task.Delay(RedrawInterval)) != running) UpdateProgress(bar, batch);
+                UpdateProgress(bar, batch);
                 await running;
             });
     }
 
-    private static void Draw(ProgressTask bar, SimulationBatch batch)
+    private static void UpdateProgress(ProgressTask bar, SimulationBatch batch)
     {
-        bar.Value = batch.Done;
+        bar.Value = batch.CompletedSeeds;
         bar.Description = string.Create(
             CultureInfo.InvariantCulture,
-            $"{batch.Rate:F0} virtual s/s, {batch.Reached.Elections} elections, {batch.Reached.Truncations} truncations, "
-            + $"{batch.Reached.CrashesMidWrite} crashes mid-write");
+            $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
+            + $"{batch.Coverage.CrashesMidWrite} crashes mid-write");
     }
 
     private static void Summarize(SimulationBatch batch, SeedRange range)
     {
-        var reached = batch.Reached;
+        var coverage = batch.Coverage;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{batch.Done} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
+            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
         Console.WriteLine(
-            $"reached: {reached.Elections} elections, {reached.StepDowns} step-downs, {reached.Commits} commits, "
-            + $"{reached.Truncations} truncations, "
-            + $"{reached.Faults} faults, {reached.CrashesMidWrite} crashes mid-write, {reached.PartitionsHealed} network faults healed, "
-            + $"{reached.CleanStops} clean stops, {reached.Wipes} disks lost, {reached.DamageRefused} damaged logs refused, "
-            + $"{reached.Resets} resets, "
-            + $"{reached.Solos} nodes that left their cluster, {reached.AnsweredAlone} operations answered by them, "
-            + $"{reached.Snapshots} snapshots, {reached.Installs} installed, {reached.SnapshotsCut} interrupted, "
-            + $"{reached.ChunksDamaged} chunks damaged, {reached.ChunksMisread} misread, "
-            + $"{reached.Changes} changes of members, {reached.JointChanges} of the voters, {reached.Joins} joins, "
-            + $"{reached.LeasesGranted} leases, {reached.KeepAlives} keep-alives, {reached.LeasesExpired} leases expired, "
-            + $"{reached.Answered} operations answered, {reached.Unknown} with an unknown outcome");
-        if (range.Count == 1 && batch.Last is { } report)
+            $"reached: {coverage.Elections} elections, {coverage.StepDowns} step-downs, {coverage.Commits} commits, "
+            + $"{coverage.Truncations} truncations, "
+            + $"{coverage.Faults} faults, {coverage.CrashesMidWrite} crashes mid-write, {coverage.PartitionsHealed} network faults healed, "
+            + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} damaged logs refused, "
+            + $"{coverage.Resets} resets, "
+            + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations answered by them, "
+            + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
+            + $"{coverage.ChunksDamaged} chunks damaged, {coverage.ChunksMisread} misread, "
+            + $"{coverage.Changes} changes of members, {coverage.JointChanges} of the voters, {coverage.Joins} joins, "
+            + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
+            + $"{coverage.Answered} operations answered, {coverage.Unknown} with an unknown outcome");
+        if (range.Count == 1 && batch.LastReport is { } report)
             Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }
 
     /// <summary>Runs the failed seed again to print its last events. The result is the same, because the run is deterministic.</summary>
-    private static void Explain(FailedSeed failed, RunSettings settings)
+    private static void PrintFailure(FailedSeed failed, RunSettings settings)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
-        var run = new SimulationRun(settings.OptionsOf(failed.Seed) with { Trace = TextWriter.Null });
+        var run = new SimulationRun(settings.CreateOptions(failed.Seed) with { Trace = TextWriter.Null });
         try
         {
             run.Execute();
@@ -205,15 +205,15 @@ internal static class SimulateCommand
             Console.WriteLine("the last events:");
             foreach (var line in run.Cluster.LastEvents) Console.WriteLine("  " + line);
             Console.WriteLine(run.Cluster.Describe());
-            DrawHistory(run, failed.Seed);
+            WriteHistoryDiagram(run, failed.Seed);
         }
 
-        Console.WriteLine($"replay: {settings.CommandOf(failed.Seed)}");
+        Console.WriteLine($"replay: {settings.GetReplayCommand(failed.Seed)}");
         Console.WriteLine("To see it in the browser, add --view.");
     }
 
     /// <summary>Writes a diagram of the clients' history, because a diagram shows an impossible order better than text.</summary>
-    private static void DrawHistory(SimulationRun run, ulong seed)
+    private static void WriteHistoryDiagram(SimulationRun run, ulong seed)
     {
         if (run.Linearizability is not { IsLinearizable: false } verdict) return;
         var path = Path.GetFullPath(string.Create(CultureInfo.InvariantCulture, $"history-of-seed-{seed}.html"));

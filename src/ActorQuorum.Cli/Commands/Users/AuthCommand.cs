@@ -16,7 +16,7 @@ internal static class AuthCommand
         "aq auth status --user root",
         "aq auth disable --user root")
     {
-        Changing(
+        WithChangeAction(
             new("enable", "Enables authentication. The root user must exist and have the root role.", "aq auth enable"),
             async (_, etcd) =>
             {
@@ -24,7 +24,7 @@ internal static class AuthCommand
                 await client.CallAsync((node, options) => node.Auth.AuthEnableAsync(new(), options), isWrite: true);
                 return "Authentication Enabled";
             }),
-        Changing(new("disable", "Disables authentication. Users and roles remain.", "aq auth disable --user root"), async (_, etcd) =>
+        WithChangeAction(new("disable", "Disables authentication. Users and roles remain.", "aq auth disable --user root"), async (_, etcd) =>
         {
             using var client = etcd();
             await client.CallAsync((node, options) => node.Auth.AuthDisableAsync(new(), options), isWrite: true);
@@ -35,14 +35,14 @@ internal static class AuthCommand
 
     /// <summary>Adds the client options to a command, and prints the line that the change returns.</summary>
     /// <remarks>The change must prompt for any passwords before it connects, because connecting starts the timeout.</remarks>
-    public static DocumentedCommand Changing(DocumentedCommand command, Func<ParseResult, Func<EtcdClient>, Task<string>> change)
+    public static DocumentedCommand WithChangeAction(DocumentedCommand command, Func<ParseResult, Func<EtcdClient>, Task<string>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             var line = await change(parsed, () => client.Connect(parsed));
-            if (client.Format(parsed) == OutputFormat.Json) JsonOutput.Print(json => json.Object(() => json.WriteString("result", line)));
+            if (client.Format(parsed) == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", line)));
             else Console.WriteLine(line);
             return ExitCode.Ok;
         });
@@ -50,7 +50,7 @@ internal static class AuthCommand
     }
 
     /// <summary>Adds the client options to a command, and prints the names that it finds.</summary>
-    public static DocumentedCommand Listing(DocumentedCommand command, string column, Func<EtcdClient, Task<IEnumerable<string>>> list)
+    public static DocumentedCommand WithListAction(DocumentedCommand command, string column, Func<EtcdClient, Task<IEnumerable<string>>> list)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);

@@ -30,7 +30,7 @@ internal static class RoleCommand
     private static DocumentedCommand BuildAdd()
     {
         var role = Name();
-        return AuthCommand.Changing(new("add", "Adds a role without permissions.", "aq role add shop") { role }, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(new("add", "Adds a role without permissions.", "aq role add shop") { role }, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
             using var client = etcd();
@@ -43,7 +43,7 @@ internal static class RoleCommand
     {
         var role = Name();
         var command = new DocumentedCommand("delete", "Deletes a role, and removes it from all users.", "aq role delete shop") { role };
-        return AuthCommand.Changing(command, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
             using var client = etcd();
@@ -52,7 +52,7 @@ internal static class RoleCommand
         });
     }
 
-    private static DocumentedCommand BuildList() => AuthCommand.Listing(
+    private static DocumentedCommand BuildList() => AuthCommand.WithListAction(
         new("list", "Lists the roles.", "aq role list", "aq role list -o json"),
         "role",
         async etcd => (await etcd.CallAsync((node, options) => node.Auth.RoleListAsync(new(), options), isWrite: false)).Roles);
@@ -95,11 +95,11 @@ internal static class RoleCommand
         command.Aliases.Add("grant-permission");
         keys.AddTo(command);
         space.AddTo(command);
-        return AuthCommand.Changing(command, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, space.Of(parsed));
-            var permission = new Permission { PermType = TypeOf(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
+            var (first, end) = keys.Read(parsed, space.GetValue(parsed));
+            var permission = new Permission { PermType = ParseAccess(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
             using var client = etcd();
             await client.CallAsync(
                 (node, options) => node.Auth.RoleGrantPermissionAsync(new() { Name = name, Perm = permission }, options), isWrite: true);
@@ -121,19 +121,19 @@ internal static class RoleCommand
         command.Aliases.Add("revoke-permission");
         keys.AddTo(command);
         space.AddTo(command);
-        return AuthCommand.Changing(command, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, space.Of(parsed));
+            var (first, end) = keys.Read(parsed, space.GetValue(parsed));
             using var client = etcd();
             await client.CallAsync(
                 (node, options) => node.Auth.RoleRevokePermissionAsync(new() { Role = name, Key = first, RangeEnd = end }, options),
                 isWrite: true);
-            return $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.RangeOf(first, end)} is revoked from role {name}";
+            return $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.FormatRange(first, end)} is revoked from role {name}";
         });
     }
 
-    private static Permission.Types.Type TypeOf(string access) => access switch
+    private static Permission.Types.Type ParseAccess(string access) => access switch
     {
         Read => Permission.Types.Type.Read,
         Write => Permission.Types.Type.Write,

@@ -41,7 +41,7 @@ internal static class UserCommand
         {
             Description = "Create a user without a password. The user needs a certificate to log in.",
         };
-        return AuthCommand.Changing(
+        return AuthCommand.WithChangeAction(
             new(
                 "add",
                 "Adds a user. If the password is omitted, prompts for it or reads it from standard input.",
@@ -66,7 +66,7 @@ internal static class UserCommand
     private static DocumentedCommand BuildPassword()
     {
         var user = NewPassword();
-        return AuthCommand.Changing(
+        return AuthCommand.WithChangeAction(
             new(
                 "password",
                 "Changes the password of a user. If the password is omitted, prompts for it or reads it from standard input.",
@@ -91,7 +91,7 @@ internal static class UserCommand
     private static DocumentedCommand BuildDelete()
     {
         var user = Name();
-        return AuthCommand.Changing(new("delete", "Deletes a user.", "aq user delete alice") { user }, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(new("delete", "Deletes a user.", "aq user delete alice") { user }, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(user);
             using var client = etcd();
@@ -100,7 +100,7 @@ internal static class UserCommand
         });
     }
 
-    private static DocumentedCommand BuildList() => AuthCommand.Listing(
+    private static DocumentedCommand BuildList() => AuthCommand.WithListAction(
         new("list", "Lists the users.", "aq user list", "aq user list -o json"),
         "user",
         async etcd => (await etcd.CallAsync((node, options) => node.Auth.UserListAsync(new(), options), isWrite: false)).Users);
@@ -130,7 +130,7 @@ internal static class UserCommand
         string name, string description, string example, Func<EtcdClient, string, string, Task<string>> change)
     {
         var (user, role) = (Name(), RoleCommand.Name());
-        return AuthCommand.Changing(new(name, description, example) { user, role }, async (parsed, etcd) =>
+        return AuthCommand.WithChangeAction(new(name, description, example) { user, role }, async (parsed, etcd) =>
         {
             using var client = etcd();
             return await change(client, parsed.GetRequiredValue(user), parsed.GetRequiredValue(role));

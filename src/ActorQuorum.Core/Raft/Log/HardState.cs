@@ -16,11 +16,11 @@ internal sealed record HardState(long Term, MemberId Vote, bool Proven, Immutabl
     /// Returns an FNV-1a hash of the founding members, or zero if there are none. The hash identifies the cluster that a log belongs to,
     /// because entries from different clusters can have the same index and term but different content.
     /// </summary>
-    public static ulong FingerprintOf(ImmutableArray<Voter> view)
+    public static ulong ComputeFingerprint(ImmutableArray<Voter> founders)
     {
-        if (view.IsEmpty) return 0;
+        if (founders.IsEmpty) return 0;
         var hash = 14695981039346656037ul;
-        foreach (var member in view) hash = Mix(Mix(hash, member.Id.Value), member.Incarnation);
+        foreach (var member in founders) hash = Mix(Mix(hash, member.Id.Value), member.Incarnation);
         return hash;
     }
 

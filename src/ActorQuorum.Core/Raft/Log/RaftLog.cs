@@ -13,19 +13,19 @@ internal sealed class RaftLog
 
     /// <summary>Running totals of the entry sizes, including compacted entries, so the size of any range is one subtraction.</summary>
     private readonly List<long> _sizes = [];
-    private long _goneSizeBytes;
-    private long _firstUnhanded;
+    private long _compactedSizeBytes;
+    private long _firstPendingIndex;
     private long _truncatedFrom;
-    private LogBase? _unhandedBase;
+    private LogBase? _pendingBase;
     private (long From, long Last, long SizeBytes, ImmutableArray<Entry> Entries) _lastSlice = (0, 0, 0, []);
 
-    public RaftLog(IReadOnlyList<Entry> durable, LogBase? begin = null)
+    public RaftLog(IReadOnlyList<Entry> durable, LogBase? logBase = null)
     {
-        (BaseIndex, BaseTerm) = (begin?.Index ?? 0, begin?.Term ?? 0);
+        (BaseIndex, BaseTerm) = (logBase?.Index ?? 0, logBase?.Term ?? 0);
         _entries = [.. durable];
-        foreach (var entry in durable) Weigh(entry);
+        foreach (var entry in durable) RecordSize(entry);
         DurableIndex = LastIndex;
-        _firstUnhanded = LastIndex + 1;
+        _firstPendingIndex = LastIndex + 1;
     }
 
     public long SizeBytes => SizeBetween(BaseIndex, LastIndex);
@@ -46,7 +46,7 @@ internal sealed class RaftLog
     /// <summary>Incremented by every truncation. An acknowledgement for an older generation may refer to removed entries.</summary>
     public long Generation { get; private set; }
 
-    public bool HasUnhanded => _truncatedFrom > 0 || _firstUnhanded <= LastIndex || _unhandedBase is not null;
+    public bool HasPendingChanges => _truncatedFrom > 0 || _firstPendingIndex <= LastIndex || _pendingBase is not null;
 
     public Entry this[long index] => _entries[(int)(index - BaseIndex - 1)];
 
@@ -80,20 +80,20 @@ internal sealed class RaftLog
         Invariant.Check(entry.Index == LastIndex + 1, $"entry {entry.Index} was appended after entry {LastIndex}");
         Invariant.Check(entry.Term >= LastTerm, $"an entry of term {entry.Term} was appended after term {LastTerm}");
         _entries.Add(entry);
-        Weigh(entry);
+        RecordSize(entry);
     }
 
     /// <summary>Removes the entries from <paramref name="index"/> on, because they conflict with the leader's log (Raft §5.3).</summary>
     public void TruncateFrom(long index)
     {
-        var kept = (int)(index - BaseIndex - 1);
-        _entries.RemoveRange(kept, _entries.Count - kept);
-        _sizes.RemoveRange(kept, _sizes.Count - kept);
+        var keepCount = (int)(index - BaseIndex - 1);
+        _entries.RemoveRange(keepCount, _entries.Count - keepCount);
+        _sizes.RemoveRange(keepCount, _sizes.Count - keepCount);
         Generation++;
         DurableIndex = Math.Min(DurableIndex, index - 1);
-        if (index < _firstUnhanded)
+        if (index < _firstPendingIndex)
         {
-            _firstUnhanded = index;
+            _firstPendingIndex = index;
             _truncatedFrom = index;
         }
     }
@@ -105,11 +105,11 @@ internal sealed class RaftLog
             index > BaseIndex && index <= DurableIndex,
             $"cannot compact up to entry {index}: the log starts after entry {BaseIndex} and is durable up to {DurableIndex}");
         var term = TermAt(index);
-        _goneSizeBytes = SizeUpTo(index);
+        _compactedSizeBytes = SizeUpTo(index);
         _entries.RemoveRange(0, (int)(index - BaseIndex));
         _sizes.RemoveRange(0, (int)(index - BaseIndex));
         (BaseIndex, BaseTerm) = (index, term);
-        _unhandedBase = new(index, term, _unhandedBase?.IsReset ?? false);
+        _pendingBase = new(index, term, _pendingBase?.IsReset ?? false);
     }
 
     /// <summary>Raft §7: replaces the whole log after a snapshot was installed.</summary>
@@ -117,13 +117,13 @@ internal sealed class RaftLog
     {
         _entries.Clear();
         _sizes.Clear();
-        _goneSizeBytes = 0;
+        _compactedSizeBytes = 0;
         (BaseIndex, BaseTerm) = (index, term);
         Generation++;
         DurableIndex = index;
-        _firstUnhanded = index + 1;
+        _firstPendingIndex = index + 1;
         _truncatedFrom = 0;
-        _unhandedBase = new(index, term, IsReset: true);
+        _pendingBase = new(index, term, IsReset: true);
     }
 
     /// <summary>Returns the total size of the entries after <paramref name="after"/>, up to <paramref name="last"/>.</summary>
@@ -135,10 +135,10 @@ internal sealed class RaftLog
     /// </summary>
     public long MinIndexWithin(long last, long sizeBytes)
     {
-        var gone = SizeUpTo(last) - sizeBytes;
-        if (gone <= _goneSizeBytes) return BaseIndex;
-        var found = _sizes.BinarySearch(gone);
-        return FirstIndex + (found < 0 ? ~found : found);
+        var bytesToDrop = SizeUpTo(last) - sizeBytes;
+        if (bytesToDrop <= _compactedSizeBytes) return BaseIndex;
+        var position = _sizes.BinarySearch(bytesToDrop);
+        return FirstIndex + (position < 0 ? ~position : position);
     }
 
     /// <summary>
@@ -165,12 +165,12 @@ internal sealed class RaftLog
     }
 
     /// <summary>Returns the changes since the last call, which the caller must submit to storage.</summary>
-    public (LogBase? Base, long TruncateFrom, ImmutableArray<Entry> Entries) TakeUnhanded()
+    public (LogBase? Base, long TruncateFrom, ImmutableArray<Entry> Entries) TakePendingChanges()
     {
-        var result = (_unhandedBase, _truncatedFrom, _firstUnhanded > LastIndex ? [] : Slice(_firstUnhanded, LastIndex, long.MaxValue));
-        _unhandedBase = null;
+        var result = (_pendingBase, _truncatedFrom, _firstPendingIndex > LastIndex ? [] : Slice(_firstPendingIndex, LastIndex, long.MaxValue));
+        _pendingBase = null;
         _truncatedFrom = 0;
-        _firstUnhanded = LastIndex + 1;
+        _firstPendingIndex = LastIndex + 1;
         return result;
     }
 
@@ -182,9 +182,9 @@ internal sealed class RaftLog
         if (generation == Generation) DurableIndex = Math.Max(DurableIndex, lastIndex);
     }
 
-    private void Weigh(Entry entry) => _sizes.Add((_sizes.Count > 0 ? _sizes[^1] : _goneSizeBytes) + entry.SizeBytes);
+    private void RecordSize(Entry entry) => _sizes.Add((_sizes.Count > 0 ? _sizes[^1] : _compactedSizeBytes) + entry.SizeBytes);
 
-    private long SizeUpTo(long index) => index == BaseIndex ? _goneSizeBytes : _sizes[(int)(index - BaseIndex - 1)];
+    private long SizeUpTo(long index) => index == BaseIndex ? _compactedSizeBytes : _sizes[(int)(index - BaseIndex - 1)];
 
     private bool IsCurrent(ImmutableArray<Entry> slice) =>
         !slice.IsEmpty && slice[0].Index > BaseIndex && slice[^1].Index <= LastIndex && ReferenceEquals(this[slice[^1].Index], slice[^1]);

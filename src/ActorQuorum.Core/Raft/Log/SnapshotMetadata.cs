@@ -37,10 +37,10 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
     {
         var membership = Membership.Members.IsEmpty ? [] : Membership.Encode();
         var writer = new ByteWriter();
-        writer.Natural(Index);
-        writer.Natural(Term);
-        writer.UInt16(membership.Length);
-        writer.Bytes(membership);
+        writer.WriteNonNegative(Index);
+        writer.WriteNonNegative(Term);
+        writer.WriteUInt16(membership.Length);
+        writer.WriteBytes(membership);
         foreach (var member in Founding) MembershipEncoding.WriteBinding(writer, member);
         return writer.ToArray();
     }
@@ -49,9 +49,9 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
     {
         metadata = None;
         var reader = new ByteReader(bytes);
-        var (index, term) = (reader.Natural(), reader.Natural());
-        var encoded = reader.Take(reader.UInt16());
-        if (!reader.IsWhole) return false;
+        var (index, term) = (reader.ReadNonNegative(), reader.ReadNonNegative());
+        var encoded = reader.ReadBytes(reader.ReadUInt16());
+        if (!reader.IsValid) return false;
         var membership = Membership.Empty;
         if (!encoded.IsEmpty && !MembershipEncoding.TryDecode(encoded, out membership)) return false;
         if (!MembershipEncoding.TryReadBindings(reader.Rest, out var founding)) return false;

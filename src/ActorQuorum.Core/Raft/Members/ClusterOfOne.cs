@@ -13,18 +13,18 @@ internal static class ClusterOfOne
     /// containing only this member is appended and supersedes all earlier ones (Raft §6). When the member starts, it wins an election
     /// and commits an entry in its own term, which also commits all earlier entries (§5.4.2).
     /// </summary>
-    /// <param name="held">The current content of the disk.</param>
+    /// <param name="current">The current content of the disk.</param>
     /// <param name="self">The member with a new incarnation, because its old messages belong to another cluster.</param>
     /// <param name="contact">The member's name and addresses.</param>
-    public static DurableState Of(DurableState held, Voter self, MemberContact contact)
+    public static DurableState Create(DurableState current, Voter self, MemberContact contact)
     {
-        var snapshot = held.Snapshot;
+        var snapshot = current.Snapshot;
         Invariant.Check(
-            snapshot.Index >= held.Base.Index && snapshot.Index <= held.LastIndex,
-            $"the snapshot ends at entry {snapshot.Index}, but the log covers entries {held.Base.Index + 1} to {held.LastIndex}");
+            snapshot.Index >= current.Base.Index && snapshot.Index <= current.LastIndex,
+            $"the snapshot ends at entry {snapshot.Index}, but the log covers entries {current.Base.Index + 1} to {current.LastIndex}");
 
-        var term = Math.Max(held.State.Term, held.LastTerm) + 1;
-        var index = held.LastIndex + 1;
+        var term = Math.Max(current.State.Term, current.LastTerm) + 1;
+        var index = current.LastIndex + 1;
         var membership = new Membership(
         [
             new ClusterMember(self.Id, self.Incarnation)
@@ -34,9 +34,9 @@ internal static class ClusterOfOne
         ]);
         return new(
             new(term, MemberId.None, Proven: true, membership.Voters),
-            [.. held.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())])
+            [.. current.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())])
         {
-            Base = held.Base,
+            Base = current.Base,
             Snapshot = snapshot.Index == 0 ? snapshot : snapshot with { Membership = membership, Founding = membership.Voters },
         };
     }

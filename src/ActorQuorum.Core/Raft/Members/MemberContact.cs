@@ -9,7 +9,7 @@ namespace ActorQuorum.Core.Raft.Members;
 internal sealed record MemberContact(string Name, string Peer, string Client)
 {
     /// <summary>The maximum size of each string in UTF-8.</summary>
-    public const int TextSizeBytes = 255;
+    public const int MaxTextBytes = 255;
 
     public static MemberContact Unknown { get; } = new("", "", "");
 
@@ -19,5 +19,5 @@ internal sealed record MemberContact(string Name, string Peer, string Client)
     public MemberContact Or(MemberContact other) =>
         new(Name.Length > 0 ? Name : other.Name, Peer.Length > 0 ? Peer : other.Peer, Client.Length > 0 ? Client : other.Client);
 
-    private static bool IsShort(string text) => System.Text.Encoding.UTF8.GetByteCount(text) <= TextSizeBytes;
+    private static bool IsShort(string text) => System.Text.Encoding.UTF8.GetByteCount(text) <= MaxTextBytes;
 }

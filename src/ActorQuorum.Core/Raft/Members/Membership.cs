@@ -56,7 +56,7 @@ internal sealed class Membership
     public bool IsVoter(MemberId id) => Find(id) is { IsLearner: false };
 
     /// <summary>Returns the incarnation that the member is bound to, or zero.</summary>
-    public ulong BindingOf(MemberId id) => Find(id)?.Incarnation ?? 0;
+    public ulong GetIncarnation(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
     /// Whether this configuration, stored at <paramref name="index"/>, founds a new cluster (<see cref="ClusterOfOne"/>). That is the
@@ -67,18 +67,18 @@ internal sealed class Membership
     public Membership Bind(MemberId id, ulong incarnation) =>
         Select(member => member.Id == id ? member with { Incarnation = incarnation } : member);
 
-    /// <summary>Maps each member through <paramref name="become"/>, and drops the members that map to null.</summary>
-    public Membership Select(Func<ClusterMember, ClusterMember?> become) =>
-        new([.. Members.Select(become).OfType<ClusterMember>()]);
+    /// <summary>Maps each member through <paramref name="selector"/>, and drops the members that map to null.</summary>
+    public Membership Select(Func<ClusterMember, ClusterMember?> selector) =>
+        new([.. Members.Select(selector).OfType<ClusterMember>()]);
 
     public Membership With(IEnumerable<ClusterMember> newcomers) =>
         new([.. Members.Concat(newcomers).OrderBy(member => member.Id)]);
 
     /// <summary>
-    /// Whether the members for which <paramref name="holds"/> is true are a quorum. During joint consensus, they must be a majority in both
+    /// Whether the members for which <paramref name="predicate"/> is true are a quorum. During joint consensus, they must be a majority in both
     /// configurations.
     /// </summary>
-    public bool IsQuorum(Func<MemberId, bool> holds) => IsMajority(Voters, holds) && (!IsJoint || IsMajority(Outgoing, holds));
+    public bool IsQuorum(Func<MemberId, bool> predicate) => IsMajority(Voters, predicate) && (!IsJoint || IsMajority(Outgoing, predicate));
 
     /// <summary>
     /// Whether the members for which <paramref name="denies"/> is true make a quorum impossible. During joint consensus, a majority of one
@@ -86,38 +86,38 @@ internal sealed class Membership
     /// </summary>
     public bool IsDenied(Func<MemberId, bool> denies) => IsMajority(Voters, denies) || (IsJoint && IsMajority(Outgoing, denies));
 
-    public long QuorumOf(Func<MemberId, long> reached)
+    public long GetQuorumIndex(Func<MemberId, long> getIndex)
     {
-        var index = MajorityOf(Voters, reached);
-        return IsJoint ? Math.Min(index, MajorityOf(Outgoing, reached)) : index;
+        var index = GetMajorityIndex(Voters, getIndex);
+        return IsJoint ? Math.Min(index, GetMajorityIndex(Outgoing, getIndex)) : index;
     }
 
     public byte[] Encode() => MembershipEncoding.Encode(this);
 
     public static Membership Decode(ReadOnlySpan<byte> bytes)
     {
-        var isWhole = MembershipEncoding.TryDecode(bytes, out var membership);
-        Invariant.Check(isWhole, $"a configuration entry of {bytes.Length} bytes cannot be decoded");
+        var isValid = MembershipEncoding.TryDecode(bytes, out var membership);
+        Invariant.Check(isValid, $"a configuration entry of {bytes.Length} bytes cannot be decoded");
         return membership;
     }
 
     /// <summary>
-    /// Whether the members for which <paramref name="holds"/> is true are a majority of all voters, including unproven ones.
+    /// Whether the members for which <paramref name="predicate"/> is true are a majority of all voters, including unproven ones.
     /// </summary>
-    private static bool IsMajority(ImmutableArray<Voter> voters, Func<MemberId, bool> holds)
+    private static bool IsMajority(ImmutableArray<Voter> voters, Func<MemberId, bool> predicate)
     {
         var count = 0;
         foreach (var voter in voters)
-            if (holds(voter.Id))
+            if (predicate(voter.Id))
                 count++;
         return count * 2 > voters.Length;
     }
 
-    private static long MajorityOf(ImmutableArray<Voter> voters, Func<MemberId, long> reached)
+    private static long GetMajorityIndex(ImmutableArray<Voter> voters, Func<MemberId, long> getIndex)
     {
         if (voters.IsEmpty) return 0;
         Span<long> values = stackalloc long[voters.Length];
-        for (var i = 0; i < values.Length; i++) values[i] = reached(voters[i].Id);
+        for (var i = 0; i < values.Length; i++) values[i] = getIndex(voters[i].Id);
         values.Sort();
         return values[(values.Length - 1) / 2];
     }

@@ -16,25 +16,25 @@ internal static class MembershipChangeEncoding
         switch (change)
         {
             case AttachMembers attach:
-                writer.Byte(AttachKind);
-                writer.Milliseconds(attach.Timeout);
+                writer.WriteByte(AttachKind);
+                writer.WriteMilliseconds(attach.Timeout);
                 WriteNewcomers(writer, attach.Newcomers);
                 break;
             case AddLearners learners:
-                writer.Byte(LearnKind);
+                writer.WriteByte(LearnKind);
                 WriteNewcomers(writer, learners.Newcomers);
                 break;
             case PromoteMembers promote:
-                writer.Byte(PromoteKind);
+                writer.WriteByte(PromoteKind);
                 WriteIds(writer, promote.Members);
                 break;
             case DetachMembers detach:
-                writer.Byte(DetachKind);
+                writer.WriteByte(DetachKind);
                 WriteIds(writer, detach.Members);
                 break;
             case UpdateContact update:
-                writer.Byte(UpdateKind);
-                writer.UInt64(update.Member.Value);
+                writer.WriteByte(UpdateKind);
+                writer.WriteUInt64(update.Member.Value);
                 MembershipEncoding.WriteContact(writer, update.Contact);
                 break;
             default:
@@ -47,13 +47,13 @@ internal static class MembershipChangeEncoding
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out MembershipChange? change)
     {
         var reader = new ByteReader(bytes);
-        change = reader.Byte() switch
+        change = reader.ReadByte() switch
         {
             AttachKind => ReadAttach(ref reader),
             LearnKind => new AddLearners(ReadNewcomers(ref reader)),
             PromoteKind => new PromoteMembers(ReadIds(ref reader)),
             DetachKind => new DetachMembers(ReadIds(ref reader)),
-            UpdateKind => new UpdateContact(new(reader.UInt64()), MembershipEncoding.ReadContact(ref reader)),
+            UpdateKind => new UpdateContact(new(reader.ReadUInt64()), MembershipEncoding.ReadContact(ref reader)),
             _ => null,
         };
         if (!reader.IsDone) change = null;
@@ -62,16 +62,16 @@ internal static class MembershipChangeEncoding
 
     private static AttachMembers ReadAttach(ref ByteReader reader)
     {
-        var timeout = reader.Milliseconds();
+        var timeout = reader.ReadMilliseconds();
         return new(ReadNewcomers(ref reader), timeout);
     }
 
     private static void WriteNewcomers(ByteWriter writer, ImmutableArray<Newcomer> newcomers)
     {
-        writer.UInt16(newcomers.Length);
+        writer.WriteUInt16(newcomers.Length);
         foreach (var newcomer in newcomers)
         {
-            writer.UInt64(newcomer.Id.Value);
+            writer.WriteUInt64(newcomer.Id.Value);
             MembershipEncoding.WriteContact(writer, newcomer.Contact);
         }
     }
@@ -79,9 +79,9 @@ internal static class MembershipChangeEncoding
     private static ImmutableArray<Newcomer> ReadNewcomers(ref ByteReader reader)
     {
         var newcomers = ImmutableArray.CreateBuilder<Newcomer>();
-        for (var left = ReadCount(ref reader); left > 0 && reader.IsWhole; left--)
+        for (var left = ReadCount(ref reader); left > 0 && reader.IsValid; left--)
         {
-            var id = new MemberId(reader.UInt64());
+            var id = new MemberId(reader.ReadUInt64());
             newcomers.Add(new(id, MembershipEncoding.ReadContact(ref reader)));
         }
 
@@ -90,23 +90,23 @@ internal static class MembershipChangeEncoding
 
     private static void WriteIds(ByteWriter writer, ImmutableArray<MemberId> ids)
     {
-        writer.UInt16(ids.Length);
-        foreach (var id in ids) writer.UInt64(id.Value);
+        writer.WriteUInt16(ids.Length);
+        foreach (var id in ids) writer.WriteUInt64(id.Value);
     }
 
     private static ImmutableArray<MemberId> ReadIds(ref ByteReader reader)
     {
         var ids = ImmutableArray.CreateBuilder<MemberId>();
-        for (var left = ReadCount(ref reader); left > 0 && reader.IsWhole; left--) ids.Add(new(reader.UInt64()));
+        for (var left = ReadCount(ref reader); left > 0 && reader.IsValid; left--) ids.Add(new(reader.ReadUInt64()));
         return ids.ToImmutable();
     }
 
     /// <summary>Rejects an oversized count before any memory is allocated for it.</summary>
     private static int ReadCount(ref ByteReader reader)
     {
-        var count = reader.UInt16();
+        var count = reader.ReadUInt16();
         if (count <= Membership.MaxMembers) return count;
-        reader.Spoil();
+        reader.Invalidate();
         return 0;
     }
 }

@@ -22,9 +22,9 @@ internal static class MembershipEncoding
             return writer.ToArray();
         }
 
-        writer.UInt64(0);
-        writer.Byte(Version);
-        writer.UInt16(membership.Members.Length);
+        writer.WriteUInt64(0);
+        writer.WriteByte(Version);
+        writer.WriteUInt16(membership.Members.Length);
         foreach (var member in membership.Members) Write(writer, member);
         return writer.ToArray();
     }
@@ -34,13 +34,13 @@ internal static class MembershipEncoding
         membership = Membership.Empty;
         if (bytes.IsEmpty) return false;
         var reader = new ByteReader(bytes);
-        var isFirstForm = bytes.Length % BytesPerVoter == 0 && bytes[..8].ContainsAnyExcept((byte)0);
-        if (isFirstForm) return TryReadBindings(bytes, out var voters) && IsOrdered(membership = new(voters));
-        if (reader.UInt64() != 0 || reader.Byte() != Version) return false;
-        var count = reader.UInt16();
+        var isOriginalFormat = bytes.Length % BytesPerVoter == 0 && bytes[..8].ContainsAnyExcept((byte)0);
+        if (isOriginalFormat) return TryReadBindings(bytes, out var voters) && IsOrdered(membership = new(voters));
+        if (reader.ReadUInt64() != 0 || reader.ReadByte() != Version) return false;
+        var count = reader.ReadUInt16();
         if (count is 0 or > Membership.MaxMembers) return false;
         var members = ImmutableArray.CreateBuilder<ClusterMember>(count);
-        for (var i = 0; i < count && reader.IsWhole; i++) members.Add(Read(ref reader));
+        for (var i = 0; i < count && reader.IsValid; i++) members.Add(Read(ref reader));
         if (!reader.IsDone) return false;
         membership = new(members.MoveToImmutable());
         return IsOrdered(membership);
@@ -48,22 +48,22 @@ internal static class MembershipEncoding
 
     public static void WriteContact(ByteWriter writer, MemberContact contact)
     {
-        writer.Text(contact.Name);
-        writer.Text(contact.Peer);
-        writer.Text(contact.Client);
+        writer.WriteString(contact.Name);
+        writer.WriteString(contact.Peer);
+        writer.WriteString(contact.Client);
     }
 
     public static MemberContact ReadContact(ref ByteReader reader)
     {
-        var name = reader.Text(MemberContact.TextSizeBytes);
-        var peer = reader.Text(MemberContact.TextSizeBytes);
-        return new(name, peer, reader.Text(MemberContact.TextSizeBytes));
+        var name = reader.ReadString(MemberContact.MaxTextBytes);
+        var peer = reader.ReadString(MemberContact.MaxTextBytes);
+        return new(name, peer, reader.ReadString(MemberContact.MaxTextBytes));
     }
 
     public static void WriteBinding(ByteWriter writer, Voter member)
     {
-        writer.UInt64(member.Id.Value);
-        writer.UInt64(member.Incarnation);
+        writer.WriteUInt64(member.Id.Value);
+        writer.WriteUInt64(member.Incarnation);
     }
 
     public static bool TryReadBindings(ReadOnlySpan<byte> bytes, out ImmutableArray<Voter> bindings)
@@ -72,7 +72,7 @@ internal static class MembershipEncoding
         if (bytes.Length % BytesPerVoter != 0 || bytes.Length / BytesPerVoter > Membership.MaxMembers) return false;
         var reader = new ByteReader(bytes);
         var members = ImmutableArray.CreateBuilder<Voter>(bytes.Length / BytesPerVoter);
-        while (!reader.IsDone) members.Add(new(new(reader.UInt64()), reader.UInt64()));
+        while (!reader.IsDone) members.Add(new(new(reader.ReadUInt64()), reader.ReadUInt64()));
         bindings = members.MoveToImmutable();
         return true;
     }
@@ -83,17 +83,17 @@ internal static class MembershipEncoding
     private static void Write(ByteWriter writer, ClusterMember member)
     {
         WriteBinding(writer, new(member.Id, member.Incarnation));
-        writer.Natural(member.Session);
-        writer.Milliseconds(member.Timeout);
-        writer.Byte((byte)((member.IsVoter ? VoterFlag : 0) | (member.IsOutgoing ? OutgoingFlag : 0)));
+        writer.WriteNonNegative(member.Session);
+        writer.WriteMilliseconds(member.Timeout);
+        writer.WriteByte((byte)((member.IsVoter ? VoterFlag : 0) | (member.IsOutgoing ? OutgoingFlag : 0)));
         WriteContact(writer, member.Contact);
     }
 
     private static ClusterMember Read(ref ByteReader reader)
     {
-        var (id, incarnation) = (new MemberId(reader.UInt64()), reader.UInt64());
-        var (session, timeout) = (reader.Natural(), reader.Milliseconds());
-        var flags = reader.Byte();
+        var (id, incarnation) = (new MemberId(reader.ReadUInt64()), reader.ReadUInt64());
+        var (session, timeout) = (reader.ReadNonNegative(), reader.ReadMilliseconds());
+        var flags = reader.ReadByte();
         return new(id, incarnation)
         {
             Session = session,

@@ -61,7 +61,7 @@ internal sealed class MembershipHistory(Membership founding)
     /// <summary>
     /// Sets the initial configuration when the cluster is founded, unless a newer configuration was restored from a snapshot.
     /// </summary>
-    public void Found(Membership membership)
+    public void SetFoundingMembership(Membership membership)
     {
         if (_configurations[0].Index == 0) _configurations[0] = (0, membership);
     }

@@ -8,19 +8,19 @@ namespace ActorQuorum.Core.Raft.Members;
 /// <param name="Text">The details of a refusal, for the caller.</param>
 internal readonly record struct MembershipPlan(Membership? Next, MembershipRefusal Refusal, string Text)
 {
-    /// <summary>Plans a change to <paramref name="now"/>. The new configuration will be appended at <paramref name="index"/>.</summary>
-    public static MembershipPlan For(Membership now, MembershipChange change, long index) => change switch
+    /// <summary>Plans a change to <paramref name="current"/>. The new configuration will be appended at <paramref name="index"/>.</summary>
+    public static MembershipPlan For(Membership current, MembershipChange change, long index) => change switch
     {
-        AttachMembers attach => Add(now, attach.Newcomers, attach.Timeout, index),
-        AddLearners learners => Add(now, learners.Newcomers, TimeSpan.Zero, index),
-        PromoteMembers promote => Promote(now, promote.Members),
-        DetachMembers detach => Detach(now, detach.Members),
-        UpdateContact update => Update(now, update),
+        AttachMembers attach => Add(current, attach.Newcomers, attach.Timeout, index),
+        AddLearners learners => Add(current, learners.Newcomers, TimeSpan.Zero, index),
+        PromoteMembers promote => Promote(current, promote.Members),
+        DetachMembers detach => Detach(current, detach.Members),
+        UpdateContact update => Update(current, update),
         _ => throw new InvariantViolationException($"unknown change {change.GetType().Name}"),
     };
 
     /// <summary>Creates the joint configuration. Current voters vote in C_old, and future voters in C_new.</summary>
-    public static Membership Joint(Membership now, Func<ClusterMember, bool> willVote) => now.Select(member => member with
+    public static Membership Joint(Membership current, Func<ClusterMember, bool> willVote) => current.Select(member => member with
     {
         IsOutgoing = member.IsVoter,
         IsVoter = willVote(member),
@@ -31,72 +31,72 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
     public static Membership LeaveJoint(Membership joint) => joint.Select(member =>
         member is { IsOutgoing: true, IsVoter: false } ? null : member with { IsOutgoing = false });
 
-    private static MembershipPlan Add(Membership now, ImmutableArray<Newcomer> newcomers, TimeSpan timeout, long index)
+    private static MembershipPlan Add(Membership current, ImmutableArray<Newcomer> newcomers, TimeSpan timeout, long index)
     {
         if (newcomers.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
-        if (now.Members.Length + newcomers.Length > Membership.MaxMembers)
+        if (current.Members.Length + newcomers.Length > Membership.MaxMembers)
             return Refuse(MembershipRefusal.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
         var added = new List<ClusterMember>();
         foreach (var newcomer in newcomers)
         {
             if (newcomer.Id.IsNone) return Refuse(MembershipRefusal.Malformed, "a member's id cannot be zero");
             if (!newcomer.Contact.IsWithinBounds) return TooLong();
-            foreach (var member in now.Members.Concat(added))
+            foreach (var member in current.Members.Concat(added))
             {
-                if (member.Id == newcomer.Id) return Refuse(MembershipRefusal.AlreadyMember, $"{NameOf(member)} is already a member");
+                if (member.Id == newcomer.Id) return Refuse(MembershipRefusal.AlreadyMember, $"{GetName(member)} is already a member");
                 if (newcomer.Contact.Peer.Length > 0 && member.Contact.Peer == newcomer.Contact.Peer)
-                    return Refuse(MembershipRefusal.AlreadyMember, $"{newcomer.Contact.Peer} is already the address of {NameOf(member)}");
+                    return Refuse(MembershipRefusal.AlreadyMember, $"{newcomer.Contact.Peer} is already the address of {GetName(member)}");
             }
 
             added.Add(new(newcomer.Id, 0) { Session = index, Timeout = timeout, Contact = newcomer.Contact });
         }
 
-        return Go(now.With(added));
+        return Accept(current.With(added));
     }
 
-    private static MembershipPlan Promote(Membership now, ImmutableArray<MemberId> ids)
+    private static MembershipPlan Promote(Membership current, ImmutableArray<MemberId> ids)
     {
         foreach (var id in ids)
         {
-            if (now.Find(id) is not { } member) return NoSuchMember(id);
-            if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{NameOf(member)} is already a voter");
+            if (current.Find(id) is not { } member) return NoSuchMember(id);
+            if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{GetName(member)} is already a voter");
         }
 
         return ids.IsEmpty
             ? Refuse(MembershipRefusal.NoSuchMember, "the request contains no members")
-            : Go(Joint(now, member => member.IsVoter || ids.Contains(member.Id)));
+            : Accept(Joint(current, member => member.IsVoter || ids.Contains(member.Id)));
     }
 
-    private static MembershipPlan Detach(Membership now, ImmutableArray<MemberId> ids)
+    private static MembershipPlan Detach(Membership current, ImmutableArray<MemberId> ids)
     {
         foreach (var id in ids)
-            if (now.Find(id) is null)
+            if (current.Find(id) is null)
                 return NoSuchMember(id);
         if (ids.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
-        if (now.Voters.All(voter => ids.Contains(voter.Id))) return Refuse(MembershipRefusal.LastVoter, "no voter would remain");
-        var withoutLearners = now.Select(member => member.IsLearner && ids.Contains(member.Id) ? null : member);
+        if (current.Voters.All(voter => ids.Contains(voter.Id))) return Refuse(MembershipRefusal.LastVoter, "no voter would remain");
+        var withoutLearners = current.Select(member => member.IsLearner && ids.Contains(member.Id) ? null : member);
         var areLearners = withoutLearners.Members.All(member => !ids.Contains(member.Id));
-        return Go(areLearners ? withoutLearners : Joint(withoutLearners, member => member.IsVoter && !ids.Contains(member.Id)));
+        return Accept(areLearners ? withoutLearners : Joint(withoutLearners, member => member.IsVoter && !ids.Contains(member.Id)));
     }
 
-    private static MembershipPlan Update(Membership now, UpdateContact update)
+    private static MembershipPlan Update(Membership current, UpdateContact update)
     {
-        if (now.Find(update.Member) is not { } member) return NoSuchMember(update.Member);
+        if (current.Find(update.Member) is not { } member) return NoSuchMember(update.Member);
         if (!update.Contact.IsWithinBounds) return TooLong();
-        foreach (var other in now.Members)
+        foreach (var other in current.Members)
             if (other.Id != member.Id && update.Contact.Peer.Length > 0 && other.Contact.Peer == update.Contact.Peer)
-                return Refuse(MembershipRefusal.AlreadyMember, $"{update.Contact.Peer} is already the address of {NameOf(other)}");
-        return Go(now.Select(each => each.Id == member.Id ? each with { Contact = update.Contact.Or(each.Contact) } : each));
+                return Refuse(MembershipRefusal.AlreadyMember, $"{update.Contact.Peer} is already the address of {GetName(other)}");
+        return Accept(current.Select(each => each.Id == member.Id ? each with { Contact = update.Contact.Or(each.Contact) } : each));
     }
 
-    private static string NameOf(ClusterMember member) => member.Contact.Name.Length > 0 ? member.Contact.Name : member.Id.ToString();
+    private static string GetName(ClusterMember member) => member.Contact.Name.Length > 0 ? member.Contact.Name : member.Id.ToString();
 
-    private static MembershipPlan Go(Membership next) => new(next, default, "");
+    private static MembershipPlan Accept(Membership next) => new(next, default, "");
 
     private static MembershipPlan NoSuchMember(MemberId id) => Refuse(MembershipRefusal.NoSuchMember, $"no member has the id {id}");
 
     private static MembershipPlan TooLong() =>
-        Refuse(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.TextSizeBytes} bytes each");
+        Refuse(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");
 
     private static MembershipPlan Refuse(MembershipRefusal refusal, string text) => new(null, refusal, text);
 }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>What this node knows about another node. Times use this node's clock unless stated otherwise.</summary>
-internal sealed class Peer(VotingMember member, TimeSpan metAt)
+internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 {
     public static readonly TimeSpan Never = TimeSpan.FromDays(-36500);
 
@@ -10,12 +10,12 @@ internal sealed class Peer(VotingMember member, TimeSpan metAt)
     public MemberId Id => Member.Id;
 
     /// <summary>Whether another peer has ever had the same name. If not, the search for duplicates can be skipped.</summary>
-    public bool HasNamesake { get; set; }
+    public bool HasDuplicateName { get; set; }
 
-    public TimeSpan MetAt { get; } = metAt;
+    public TimeSpan DiscoveredAt { get; } = discoveredAt;
 
     /// <summary>When this node began expecting messages from the peer: at discovery, or when the peer entered the roster.</summary>
-    public TimeSpan ExpectedAt { get; set; } = metAt;
+    public TimeSpan ExpectedAt { get; set; } = discoveredAt;
 
     /// <summary>When this node learned of the peer's current roster entry.</summary>
     public TimeSpan RosteredAt { get; set; } = Never;

@@ -53,20 +53,20 @@ internal sealed record Roster(RosterStamp Stamp, ImmutableArray<RosterEntry> Mem
     public bool Contains(MemberId id) => Find(id) is not null;
 
     /// <summary>
-    /// Whether the members that match <paramref name="speaks"/> are a majority, ignoring those that match <paramref name="isGone"/>.
+    /// Whether the members that match <paramref name="predicate"/> are a majority, ignoring those that match <paramref name="isExcluded"/>.
     /// </summary>
-    public bool IsMajority(Func<MemberId, bool> speaks, Func<MemberId, bool> isGone)
+    public bool IsMajority(Func<MemberId, bool> predicate, Func<MemberId, bool> isExcluded)
     {
-        var (for1, all1, for2, all2) = (0, 0, 0, 0);
-        foreach (var member in Members) Count(member.Id, ref for1, ref all1);
-        foreach (var id in Before) Count(id, ref for2, ref all2);
-        return 2 * for1 > all1 && (Before.IsEmpty || 2 * for2 > all2);
+        var (newVotes, newTotal, oldVotes, oldTotal) = (0, 0, 0, 0);
+        foreach (var member in Members) Count(member.Id, ref newVotes, ref newTotal);
+        foreach (var id in Before) Count(id, ref oldVotes, ref oldTotal);
+        return 2 * newVotes > newTotal && (Before.IsEmpty || 2 * oldVotes > oldTotal);
 
-        void Count(MemberId id, ref int those, ref int all)
+        void Count(MemberId id, ref int votes, ref int total)
         {
-            if (isGone(id)) return;
-            all++;
-            if (speaks(id)) those++;
+            if (isExcluded(id)) return;
+            total++;
+            if (predicate(id)) votes++;
         }
     }
 

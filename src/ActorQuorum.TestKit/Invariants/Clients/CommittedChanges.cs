@@ -37,7 +37,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
         foreach (var slot in ((KeyValueView)_store.View).Index.Scan(s_all))
-            content.Add(TextOf(slot.Key), (slot.Newest.ModRevision, TextOf(slot.Newest.Value.Span)));
+            content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
             var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));
@@ -47,5 +47,5 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
         _content = content;
     }
 
-    private static string TextOf(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
+    private static string ToText(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
 }

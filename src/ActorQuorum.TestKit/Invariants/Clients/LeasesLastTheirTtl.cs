@@ -11,17 +11,17 @@ namespace ActorQuorum.TestKit.Invariants.Clients;
 /// A lease does not expire until its TTL has elapsed since the last successful keep-alive was sent. The check allows for clocks
 /// that run fast by up to <see cref="MaxDriftPerMillion"/>.
 /// </summary>
-internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulation simulation, CoverageCounts reached) : ClusterInvariant
+internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulation simulation, CoverageCounts coverage) : ClusterInvariant
 {
     public const long MaxDriftPerMillion = 50_000;
 
     private const long Million = 1_000_000;
     private readonly Dictionary<long, TimeSpan> _lastsUntil = [];
     private readonly Dictionary<long, TimeSpan> _expiredAt = [];
-    private int _seen = committed.Entries.Count;
+    private int _checkedCount = committed.Entries.Count;
 
     /// <summary>Records a renewal and returns the time until which the client can rely on the lease.</summary>
-    public TimeSpan Renewed(long id, TimeSpan sentAt, long ttlSeconds)
+    public TimeSpan RecordRenewal(long id, TimeSpan sentAt, long ttlSeconds)
     {
         var until = sentAt + (TimeSpan.FromSeconds(ttlSeconds) * Million / (Million + MaxDriftPerMillion));
         if (until > _lastsUntil.GetValueOrDefault(id)) _lastsUntil[id] = until;
@@ -31,15 +31,15 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        for (; _seen < committed.Entries.Count; _seen++)
+        for (; _checkedCount < committed.Entries.Count; _checkedCount++)
         {
-            var entry = committed.Entries[_seen].Entry;
-            if (entry.Kind != EntryKind.Command || !Command.TryOpen(entry.Payload, out var kind, out var request)) continue;
+            var entry = committed.Entries[_checkedCount].Entry;
+            if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) continue;
             if (kind != CommandKind.LeasesExpired || !LeaseRequests.TryReadExpired(request, out var ids)) continue;
             foreach (var id in ids)
             {
                 if (!_expiredAt.TryAdd(id, simulation.Now)) continue;
-                reached.LeasesExpired++;
+                coverage.LeasesExpired++;
                 Check(id, simulation.Now);
             }
         }

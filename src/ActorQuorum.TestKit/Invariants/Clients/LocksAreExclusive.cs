@@ -3,14 +3,14 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Invariants.Clients;
 
 /// <summary>No two clients hold a lock at the same time, and each holder has a higher fencing token than all earlier holders.</summary>
-internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts reached) : ClusterInvariant
+internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts coverage) : ClusterInvariant
 {
     private readonly Dictionary<string, Holder> _holders = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Records that a client holds a lock from now until <paramref name="until"/>. The token is its key's create revision.
     /// </summary>
-    public void Held(string name, string client, long token, TimeSpan until)
+    public void RecordHeld(string name, string client, long token, TimeSpan until)
     {
         if (_holders.TryGetValue(name, out var last) && last.Token != token)
         {
@@ -20,11 +20,11 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts re
             Require(last.Token < token, $"{client} has the lock {name} with the token {token}, but {last.Client} had {last.Token} before");
         }
 
-        if (last?.Token != token) reached.LocksTaken++;
+        if (last?.Token != token) coverage.LocksTaken++;
         _holders[name] = new(client, token, until);
     }
 
-    public void Released(string name, long token)
+    public void RecordReleased(string name, long token)
     {
         if (_holders.TryGetValue(name, out var last) && last.Token == token) _holders[name] = last with { Until = simulation.Now };
     }

@@ -18,14 +18,14 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         switch (input)
         {
             case Read read:
-                var leadership = LeadershipOf(node);
+                var leadership = GetLeadership(node);
                 leadership.Reads[read.RequestId] = leadership.Round + 1;
                 break;
             case Received(HeartbeatReply reply) when reply.Term == node.Core.Term:
-                LeadershipOf(node).Answered(reply, reply.CanVote, reply.Round);
+                GetLeadership(node).RecordReply(reply, reply.CanVote, reply.Round);
                 break;
             case Received(AppendEntriesReply reply) when reply.Term == node.Core.Term:
-                LeadershipOf(node).Answered(reply, reply.CanVote, round: 0);
+                GetLeadership(node).RecordReply(reply, reply.CanVote, round: 0);
                 break;
         }
     }
@@ -33,7 +33,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     public override void TurnEnded(SimulatedNode node, Effects effects)
     {
         if (node.Core.Role != Role.Leader && effects.Reads.Count == 0) return;
-        var leadership = LeadershipOf(node, keepsTerm: effects.Reads.Count > 0);
+        var leadership = GetLeadership(node, keepsTerm: effects.Reads.Count > 0);
         foreach (var message in effects.Messages)
             if (message is Heartbeat heartbeat)
                 leadership.Round = Math.Max(leadership.Round, heartbeat.Round);
@@ -55,17 +55,17 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         var (before, now) = (node.Core.MembershipAt(leadership.LastIndex), node.Core.Membership);
         Require(
             HasConfirmed(before) || HasConfirmed(now),
-            $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Text(now)} has answered round {round}");
+            $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Describe(now)} has answered round {round}");
 
-        bool HasConfirmed(Membership members) => Majority.Of(
-            members, id => id == node.Id || leadership.HasConfirmed(id, members.BindingOf(id), round));
+        bool HasConfirmed(Membership members) => Majority.IsReached(
+            members, id => id == node.Id || leadership.HasConfirmed(id, members.GetIncarnation(id), round));
     }
 
     /// <summary>
     /// Returns the tracked state of a node's leadership. A leader can confirm reads and step down in the same turn, and
     /// <paramref name="keepsTerm"/> attributes those reads to the old term.
     /// </summary>
-    private Leadership LeadershipOf(SimulatedNode node, bool keepsTerm = false)
+    private Leadership GetLeadership(SimulatedNode node, bool keepsTerm = false)
     {
         if (_leaderships.TryGetValue(node.Number, out var known) && (keepsTerm || known.Term == node.Core.Term)) return known;
         return _leaderships[node.Number] = new(node.Core.Term);
@@ -88,7 +88,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         /// Records a reply. A member may reply to a round before it can vote, because the entry that binds it to its data
         /// directory is committed without its acknowledgement.
         /// </summary>
-        public void Answered(RaftMessage reply, bool canVote, long round)
+        public void RecordReply(RaftMessage reply, bool canVote, long round)
         {
             var last = _answers.GetValueOrDefault((reply.From, reply.Incarnation));
             _answers[(reply.From, reply.Incarnation)] = (last.CanVote || canVote, Math.Max(last.Round, round));

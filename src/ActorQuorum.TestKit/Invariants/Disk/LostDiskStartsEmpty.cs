@@ -9,17 +9,17 @@ namespace ActorQuorum.TestKit.Invariants.Disk;
 /// </summary>
 internal sealed class LostDiskStartsEmpty : ClusterInvariant
 {
-    private readonly SortedDictionary<int, ulong> _lost = [];
+    private readonly SortedDictionary<int, ulong> _lostIncarnations = [];
 
-    public override void Wiped(SimulatedNode node) => _lost[node.Number] = node.Incarnation;
+    public override void Wiped(SimulatedNode node) => _lostIncarnations[node.Number] = node.Incarnation;
 
-    public override void Started(SimulatedNode node, DurableState found)
+    public override void Started(SimulatedNode node, DurableState recovered)
     {
-        if (!_lost.Remove(node.Number, out var before)) return;
+        if (!_lostIncarnations.Remove(node.Number, out var before)) return;
         Require(
             node.Incarnation > before,
             $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
-        var (state, last) = (found.State, Math.Max(found.Snapshot.Index, found.Base.Index + found.Entries.Count));
+        var (state, last) = (recovered.State, Math.Max(recovered.Snapshot.Index, recovered.Base.Index + recovered.Entries.Count));
         Require(
             state.Term == 0 && state.Vote.IsNone && !state.Proven && last == 0,
             $"{node.Name} lost its disk, but starts with term {state.Term}, vote {state.Vote}, proven {state.Proven} and {last} entries");

@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Invariants.Elections;
 /// </summary>
 internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 {
-    private readonly SortedDictionary<int, (long Term, TimeSpan At)> _heard = [];
+    private readonly SortedDictionary<int, (long Term, TimeSpan At)> _lastLeaderContact = [];
 
     /// <summary>The number of pre-votes that each node can grant in its current turn. Other nodes may run before the turn ends.</summary>
     private readonly SortedDictionary<int, int> _grantable = [];
@@ -19,12 +19,12 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
         var core = node.Core;
         switch (input)
         {
-            case Received(AppendEntries or Heartbeat) word when word.Message.Term == core.Term && word.Message.From == core.Leader:
-                _heard[node.Number] = (core.Term, now);
+            case Received(AppendEntries or Heartbeat) received when received.Message.Term == core.Term && received.Message.From == core.Leader:
+                _lastLeaderContact[node.Number] = (core.Term, now);
                 break;
 
             // One turn can handle several requests, before and after a message from the leader.
-            case Received(RequestVote { IsPreVote: true }) when !HearsLeader(node, now):
+            case Received(RequestVote { IsPreVote: true }) when !HasActiveLeader(node, now):
                 _grantable[node.Number] = _grantable.GetValueOrDefault(node.Number) + 1;
                 break;
         }
@@ -41,13 +41,13 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 
     public override void Crashed(SimulatedNode node)
     {
-        _heard.Remove(node.Number);
+        _lastLeaderContact.Remove(node.Number);
         _grantable.Remove(node.Number);
     }
 
-    private bool HearsLeader(SimulatedNode node, TimeSpan now) =>
+    private bool HasActiveLeader(SimulatedNode node, TimeSpan now) =>
         node.Core.Role == Role.Leader
-        || (_heard.TryGetValue(node.Number, out var last) && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
+        || (_lastLeaderContact.TryGetValue(node.Number, out var last) && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
 
     private static bool IsGrant(RaftMessage message) => message is RequestVoteReply { IsPreVote: true, IsGranted: true };
 }

@@ -12,8 +12,8 @@ internal sealed class UnknownDirectoryHasNoVote : ClusterInvariant
     public override void Sent(SimulatedNode node, RaftMessage message)
     {
         if (node.RecordedLog!.State.Proven) return;
-        var speaks = message is RequestVoteReply { IsGranted: true } or RequestVote
+        var actsAsVoter = message is RequestVoteReply { IsGranted: true } or RequestVote
             or AppendEntriesReply { CanVote: true } or HeartbeatReply { CanVote: true };
-        Require(!speaks, $"{node.Name} sends {message.GetType().Name} as a proven member, but is not proven according to its disk");
+        Require(!actsAsVoter, $"{node.Name} sends {message.GetType().Name} as a proven member, but is not proven according to its disk");
     }
 }

@@ -5,28 +5,28 @@ using ActorQuorum.TestKit.Invariants.Replication;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// A cluster's committed entries. The first <paramref name="Begins"/> of them were inherited when its node went solo. For the
+/// A cluster's committed entries. The first <paramref name="InheritedCount"/> of them were inherited when its node went solo. For the
 /// original cluster, that value is <see cref="int.MaxValue"/>.
 /// </summary>
-internal sealed record Decisions(CommittedIsDurable Committed, int Begins = int.MaxValue);
+internal sealed record ClusterHistory(CommittedIsDurable Committed, int InheritedCount = int.MaxValue);
 
 /// <summary>
 /// Entries of one cluster never reach another. After a node has gone solo, the two logs never have the same command at the
 /// same index. The network checks separately that no messages pass between the clusters.
 /// </summary>
-internal sealed class ClustersStaySeparate(IReadOnlyList<Decisions> all, Decisions own) : ClusterInvariant
+internal sealed class ClustersStaySeparate(IReadOnlyList<ClusterHistory> all, ClusterHistory own) : ClusterInvariant
 {
-    private int _looked = own.Committed.Entries.Count;
+    private int _checkedCount = own.Committed.Entries.Count;
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        for (; _looked < own.Committed.Entries.Count; _looked++)
+        for (; _checkedCount < own.Committed.Entries.Count; _checkedCount++)
         {
-            var entry = own.Committed.Entries[_looked].Entry;
+            var entry = own.Committed.Entries[_checkedCount].Entry;
             if (entry.Kind != EntryKind.Command) continue;
             foreach (var other in all)
                 Require(
-                    other == own || !HasDecided(other, entry),
+                    other == own || !HasCommitted(other, entry),
                     $"{node.Name} commits entry {entry.Index} of term {entry.Term}, which another cluster decided");
         }
     }
@@ -34,10 +34,10 @@ internal sealed class ClustersStaySeparate(IReadOnlyList<Decisions> all, Decisio
     /// <summary>
     /// Whether the other cluster committed this entry. Entries from before the two clusters separated are common to both.
     /// </summary>
-    private bool HasDecided(Decisions other, Entry entry)
+    private bool HasCommitted(ClusterHistory other, Entry entry)
     {
-        if (entry.Index <= Math.Min(own.Begins, other.Begins) || entry.Index > other.Committed.Entries.Count) return false;
-        var decided = other.Committed.Entries[(int)entry.Index - 1].Entry;
-        return decided.Term == entry.Term && decided.Kind == entry.Kind && decided.Payload.Span.SequenceEqual(entry.Payload.Span);
+        if (entry.Index <= Math.Min(own.InheritedCount, other.InheritedCount) || entry.Index > other.Committed.Entries.Count) return false;
+        var otherEntry = other.Committed.Entries[(int)entry.Index - 1].Entry;
+        return otherEntry.Term == entry.Term && otherEntry.Kind == entry.Kind && otherEntry.Payload.Span.SequenceEqual(entry.Payload.Span);
     }
 }

@@ -9,31 +9,31 @@ namespace ActorQuorum.TestKit.Invariants.Members;
 /// Raft §6: two successive committed configurations can never have disjoint majorities. The voters change only through a joint
 /// configuration. A member is first added as a learner, and is bound to its data directory before it becomes a voter.
 /// </summary>
-internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, CoverageCounts reached) : ClusterInvariant
+internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
     private Membership? _last;
-    private int _looked = committed.Entries.Count;
+    private int _checkedCount = committed.Entries.Count;
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        for (; _looked < committed.Entries.Count; _looked++)
+        for (; _checkedCount < committed.Entries.Count; _checkedCount++)
         {
-            var entry = committed.Entries[_looked].Entry;
+            var entry = committed.Entries[_checkedCount].Entry;
             if (entry.Kind != EntryKind.Configuration) continue;
             var next = Membership.Decode(entry.Payload.Span);
             if (_last is { } last) Check(last, next, entry.Index);
-            if (next.IsJoint) reached.JointChanges++;
+            if (next.IsJoint) coverage.JointChanges++;
             _last = next;
         }
     }
 
     private void Check(Membership last, Membership next, long index)
     {
-        var isEntered = next.IsJoint && !last.IsJoint && Same(next.Outgoing, last.Voters);
-        var isSame = !next.IsJoint && Same(next.Voters, last.Voters);
+        var entersJoint = next.IsJoint && !last.IsJoint && HaveSameIds(next.Outgoing, last.Voters);
+        var isSame = !next.IsJoint && HaveSameIds(next.Voters, last.Voters);
         Require(
-            isEntered || isSame,
-            $"the configuration at {index} ({Majority.Text(next)}) follows ({Majority.Text(last)}) without a joint step");
+            entersJoint || isSame,
+            $"the configuration at {index} ({Majority.Describe(next)}) follows ({Majority.Describe(last)}) without a joint step");
         foreach (var member in next.Members)
         {
             if (member.IsLearner || last.Find(member.Id) is { IsLearner: false }) continue;
@@ -42,6 +42,6 @@ internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, Covera
         }
     }
 
-    private static bool Same(IEnumerable<Voter> some, IEnumerable<Voter> others) =>
-        some.Select(member => member.Id).SequenceEqual(others.Select(member => member.Id));
+    private static bool HaveSameIds(IEnumerable<Voter> left, IEnumerable<Voter> right) =>
+        left.Select(member => member.Id).SequenceEqual(right.Select(member => member.Id));
 }

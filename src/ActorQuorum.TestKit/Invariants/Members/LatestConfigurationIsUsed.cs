@@ -22,7 +22,7 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
         if (index > core.CommitIndex)
             Require(
                 log[index].Kind == EntryKind.Configuration && log[index].Payload.Span.SequenceEqual(core.Membership.Encode()),
-                $"{node.Name} uses a configuration at {index} ({Majority.Text(core.Membership)}) that is not in its log");
+                $"{node.Name} uses a configuration at {index} ({Majority.Describe(core.Membership)}) that is not in its log");
         var checkedIndex = now.Generation == last.Generation ? last.LastIndex : log.BaseIndex;
         for (var later = Math.Max(index, checkedIndex) + 1; later <= log.LastIndex; later++)
             Require(

@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Invariants.Members;
 /// <summary>
 /// Raft §6: a leader appends a configuration only after the previous one is committed, and after it has committed an entry of its own term.
 /// </summary>
-internal sealed class OneChangeInFlight(CoverageCounts reached) : ClusterInvariant
+internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvariant
 {
     private readonly SortedDictionary<int, long> _seen = [];
 
@@ -14,9 +14,9 @@ internal sealed class OneChangeInFlight(CoverageCounts reached) : ClusterInvaria
         var core = node.Core;
         var last = _seen.GetValueOrDefault(node.Number);
         _seen[node.Number] = core.MembershipIndex;
-        var hasLed = core.Role == Role.Leader && before.Role == Role.Leader && before.Term == core.Term;
-        if (!hasLed || core.MembershipIndex == last) return;
-        reached.Changes++;
+        var isStillLeader = core.Role == Role.Leader && before.Role == Role.Leader && before.Term == core.Term;
+        if (!isStillLeader || core.MembershipIndex == last) return;
+        coverage.Changes++;
         if (last == 0) return;
         Require(
             last <= core.CommitIndex,

@@ -13,7 +13,7 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
     : ClusterInvariant
 {
     private readonly List<(Entry Entry, long InTerm)> _committed = [.. history];
-    private readonly SortedDictionary<int, RecordedLog> _lost = [];
+    private readonly SortedDictionary<int, RecordedLog> _lostDisks = [];
 
     /// <summary>All entries ever committed, from index 1, with the term in which each was committed.</summary>
     public IReadOnlyList<(Entry Entry, long InTerm)> Entries => _committed;
@@ -35,21 +35,21 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
             if (membership.IsJoint && ReferenceEquals(membership, node.Core.MembershipAt(_committed.Count)))
                 membership = node.Core.Membership;
             Require(
-                Majority.Of(membership, holders.Contains),
-                $"{node.Name} commits entry {entry.Index} with {holders.Count} copies, not a majority of {Majority.Text(membership)}");
+                Majority.IsReached(membership, holders.Contains),
+                $"{node.Name} commits entry {entry.Index} with {holders.Count} copies, not a majority of {Majority.Describe(membership)}");
             _committed.Add((entry, node.Core.Term));
         }
     }
 
     public override void Wiped(SimulatedNode node)
     {
-        if (node.RecordedLog is { } disk) _lost[node.Number] = disk;
+        if (node.RecordedLog is { } disk) _lostDisks[node.Number] = disk;
     }
 
     private bool Holds(SimulatedNode node, Entry entry)
     {
-        if (node.RecordedLog?.Holds(entry.Index, entry.Term) == true) return true;
+        if (node.RecordedLog?.Contains(entry.Index, entry.Term) == true) return true;
         var canVote = node.RecordedLog?.State.Proven == true;
-        return !canVote && _lost.TryGetValue(node.Number, out var disk) && disk.Holds(entry.Index, entry.Term);
+        return !canVote && _lostDisks.TryGetValue(node.Number, out var disk) && disk.Contains(entry.Index, entry.Term);
     }
 }

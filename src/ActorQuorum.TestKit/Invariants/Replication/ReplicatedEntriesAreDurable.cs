@@ -27,7 +27,7 @@ internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> n
             }
 
             Require(
-                disk.Holds(follower.MatchIndex, node.Core.Log.TermAt(follower.MatchIndex)),
+                disk.Contains(follower.MatchIndex, node.Core.Log.TermAt(follower.MatchIndex)),
                 $"{node.Name} considers entry {follower.MatchIndex} replicated on {other.Name}, but it is not on that disk");
         }
     }

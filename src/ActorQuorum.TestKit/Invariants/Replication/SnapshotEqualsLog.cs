@@ -11,25 +11,25 @@ namespace ActorQuorum.TestKit.Invariants.Replication;
 /// which the committed entries were applied one by one. Its configuration must also match those entries, including both halves of
 /// a joint configuration.
 /// </summary>
-internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts reached) : ClusterInvariant
+internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
     private readonly SortedDictionary<int, string> _seen = [];
-    private readonly SortedDictionary<long, Expected> _expected = [];
+    private readonly SortedDictionary<long, ExpectedState> _expected = [];
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
     /// <summary>
     /// The last index that a solo node inherited. The snapshot there has the solo configuration, which is not in the log.
     /// </summary>
-    private readonly long _inherited = committed.Entries.Count;
+    private readonly long _inheritedIndex = committed.Entries.Count;
 
     private KeyValueStore _model = new();
     private SnapshotMetadata _metadata = SnapshotMetadata.None;
 
-    public void Look(SimulatedNode node)
+    public void CheckNewSnapshot(SimulatedNode node)
     {
         if (node.Snapshot is not { } snapshot || _seen.GetValueOrDefault(node.Number) == snapshot.Path) return;
         _seen[node.Number] = snapshot.Path;
-        reached.Snapshots++;
+        coverage.Snapshots++;
         Check(node, snapshot);
     }
 
@@ -37,7 +37,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     {
         // If the log now starts after its previous end, a snapshot from the leader has replaced it. Right after a restart, the
         // snapshot may be an old one, so it is not counted.
-        if (before != default && node.Core.Log.BaseIndex > before.LastIndex) reached.Installs++;
+        if (before != default && node.Core.Log.BaseIndex > before.LastIndex) coverage.Installs++;
     }
 
     public override void Wiped(SimulatedNode node) => _seen.Remove(node.Number);
@@ -45,13 +45,13 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// <summary>Returns a hash of the state after the committed entries up to an index, with the processors of a node.</summary>
     public string DigestAt(SimulatedNode node, long index)
     {
-        Learn(node.Builder);
+        AddProcessors(node.Builder);
         return ExpectedAt(index).Digest;
     }
 
     private void Check(SimulatedNode node, SnapshotFile snapshot)
     {
-        var metadata = snapshot.Head.Metadata;
+        var metadata = snapshot.Header.Metadata;
         Require(
             metadata.Index <= committed.Entries.Count,
             $"{node.Name} has a snapshot up to entry {metadata.Index}, but the last committed entry is {committed.Entries.Count}");
@@ -69,12 +69,12 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             DamagedValue.Repair(restored);
         }
 
-        Learn(node.Builder);
-        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Of((KeyValueView)restored.View));
+        AddProcessors(node.Builder);
+        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Compute((KeyValueView)restored.View));
         Require(
             digest == expected.Digest,
             $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
-        if (metadata.Index <= _inherited) return;
+        if (metadata.Index <= _inheritedIndex) return;
         var actual = Convert.ToHexString(metadata.Encode());
         Require(
             actual == expected.Metadata,
@@ -85,21 +85,21 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// Adds a node's processors to the model. A node can apply every entry that its snapshot covers, so the processors of all
     /// nodes with snapshots suffice to replay the log.
     /// </summary>
-    private void Learn(QuorumBuilder build)
+    private void AddProcessors(QuorumBuilder builder)
     {
-        var isNews = false;
-        foreach (var (name, handler) in build.Processors) isNews |= _processors.TryAdd(name, handler);
-        if (isNews) Restart();
+        var hasAdded = false;
+        foreach (var (name, handler) in builder.Processors) hasAdded |= _processors.TryAdd(name, handler);
+        if (hasAdded) ResetModel();
     }
 
-    private void Restart() => (_model, _metadata) = (new(processors: new(_processors)), SnapshotMetadata.None);
+    private void ResetModel() => (_model, _metadata) = (new(processors: new(_processors)), SnapshotMetadata.None);
 
-    private Expected ExpectedAt(long index)
+    private ExpectedState ExpectedAt(long index)
     {
         if (_expected.TryGetValue(index, out var known)) return known;
 
         // Nodes take snapshots at similar indexes, so the model rarely has to start over.
-        if (index < _metadata.Index) Restart();
+        if (index < _metadata.Index) ResetModel();
         while (_metadata.Index < index)
         {
             var (entry, _) = committed.Entries[(int)_metadata.Index];
@@ -107,8 +107,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             _metadata = _metadata.After([entry]);
         }
 
-        return _expected[index] = new(ContentDigest.Of((KeyValueView)_model.View), Convert.ToHexString(_metadata.Encode()));
+        return _expected[index] = new(ContentDigest.Compute((KeyValueView)_model.View), Convert.ToHexString(_metadata.Encode()));
     }
 
-    private readonly record struct Expected(string Digest, string Metadata);
+    private readonly record struct ExpectedState(string Digest, string Metadata);
 }

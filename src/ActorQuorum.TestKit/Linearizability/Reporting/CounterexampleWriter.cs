@@ -17,8 +17,8 @@ internal static class CounterexampleWriter
             Key = key?.ToString(),
             Operations = [.. operations.Select(o => shown[o.Call])],
             Last = ReturnedAt(prefix.LastReturn),
-            Unplaced = ReturnedAt(prefix.End.FurthestReturn),
-            FurthestOrders = [.. prefix.End.FurthestOrders.Select(Replay)],
+            Unplaced = ReturnedAt(prefix.Result.FurthestReturn),
+            FurthestOrders = [.. prefix.Result.FurthestOrders.Select(Replay)],
             IsShortest = isShortest && prefix.IsShortest,
         };
 

@@ -20,17 +20,17 @@ internal static class HistoryPicture
             Write(page, $"<text class='client' x='4' y='{y + 16}'>client {client}</text>\n");
         }
 
-        foreach (var operation in operations) Bar(page, layout, operation, counterexample);
-        for (var i = 0; i < counterexample.FurthestOrders.Count; i++) Order(page, layout, counterexample.FurthestOrders[i], i);
+        foreach (var operation in operations) DrawBar(page, layout, operation, counterexample);
+        for (var i = 0; i < counterexample.FurthestOrders.Count; i++) DrawOrder(page, layout, counterexample.FurthestOrders[i], i);
         page.Append("</svg>\n");
     }
 
-    private static void Bar(StringBuilder page, PictureLayout layout, ShownOperation operation, Counterexample counterexample)
+    private static void DrawBar(StringBuilder page, PictureLayout layout, ShownOperation operation, Counterexample counterexample)
     {
         var kind = operation == counterexample.Unplaced ? "bar unplaced" : operation == counterexample.Last ? "bar last"
             : operation.ReturnEvent is null ? "bar open" : "bar";
-        var (x, y) = (layout.X(operation.CallEvent), PictureLayout.Y(layout.RowOf(operation)));
-        var width = layout.X(layout.EndOf(operation)) - x;
+        var (x, y) = (layout.X(operation.CallEvent), PictureLayout.Y(layout.GetRow(operation)));
+        var width = layout.X(layout.GetEnd(operation)) - x;
         var text = Escape($"#{operation.Number} {operation.Text}");
 
         // The nested SVG cuts off text that is too long for its bar.
@@ -39,9 +39,9 @@ internal static class HistoryPicture
         Write(page, $"<text x='5' y='11'>{text}</text></svg>\n");
     }
 
-    private static void Order(StringBuilder page, PictureLayout layout, PartialOrder order, int number)
+    private static void DrawOrder(StringBuilder page, PictureLayout layout, PartialOrder order, int number)
     {
-        var points = layout.Points(order).Select(p => (p.X, Y: PictureLayout.Y(layout.RowOf(p.Operation)) + BarHeight - 6)).ToList();
+        var points = layout.Points(order).Select(p => (p.X, Y: PictureLayout.Y(layout.GetRow(p.Operation)) + BarHeight - 6)).ToList();
         Write(page, $"<g class='order o{number}'><polyline points='");
         page.AppendJoin(' ', points.Select(p => string.Create(CultureInfo.InvariantCulture, $"{p.X:0.#},{p.Y}"))).Append("'/>");
         foreach (var (x, y) in points) Write(page, $"<circle cx='{x:0.#}' cy='{y}' r='4'/>");

@@ -32,7 +32,7 @@ internal static class HtmlReport
 
         """;
 
-    public static string Of(LinearizabilityResult result)
+    public static string Render(LinearizabilityResult result)
     {
         var page = new StringBuilder();
         page.Append("<!DOCTYPE html>\n<html lang='en'><head><meta charset='utf-8'/><title>Linearizability</title>\n");
@@ -40,16 +40,16 @@ internal static class HtmlReport
         for (var i = 0; i < (result.Counterexample?.FurthestOrders.Count ?? 0); i++)
             Write(page, $"#o{i}:checked ~ .scroll .o{i} {{ display: inline; }} #o{i}:checked ~ .s{i} {{ display: table; }}\n");
         page.Append("</style></head><body>\n");
-        if (result.Counterexample is { } counterexample) Body(page, counterexample);
+        if (result.Counterexample is { } counterexample) WriteBody(page, counterexample);
         else Write(page, $"<h1>{(result.IsLinearizable ? "Linearizable" : "Given up")}</h1><p>{Escape(result.ToString())}</p>\n");
         return page.Append("</body></html>\n").ToString();
     }
 
-    private static void Body(StringBuilder page, Counterexample counterexample)
+    private static void WriteBody(StringBuilder page, Counterexample counterexample)
     {
-        var of = counterexample.Key is null ? "" : $": key '{counterexample.Key}'";
+        var keySuffix = counterexample.Key is null ? "" : $": key '{counterexample.Key}'";
         var prefix = counterexample.IsShortest ? "The shortest prefix" : "A prefix (a shorter one may exist: a search was given up)";
-        Write(page, $"<h1>Not linearizable{Escape(of)}</h1>\n");
+        Write(page, $"<h1>Not linearizable{Escape(keySuffix)}</h1>\n");
         Write(page, $"<p>{prefix} that has no order ends with the return of #{counterexample.Last.Number}. ");
         var unplaced = counterexample.Unplaced;
         Write(page, $"Red with a thick edge: #{unplaced.Number} {Escape(unplaced.Text)}, which could not be placed. ");
@@ -67,21 +67,21 @@ internal static class HtmlReport
         Draw(page, [.. counterexample.Operations.Skip(skipped)], counterexample);
         page.Append("</div>\n");
         for (var i = 0; i < counterexample.FurthestOrders.Count; i++)
-            Steps(page, counterexample.FurthestOrders[i], i, counterexample.Unplaced);
+            WriteSteps(page, counterexample.FurthestOrders[i], i, counterexample.Unplaced);
     }
 
-    private static void Steps(StringBuilder page, PartialOrder order, int number, ShownOperation unplaced)
+    private static void WriteSteps(StringBuilder page, PartialOrder order, int number, ShownOperation unplaced)
     {
         Write(page, $"<table class='steps s{number}'><tr><th>operation</th><th>client</th><th></th><th>state after it</th></tr>\n");
         var skipped = Math.Max(0, order.Steps.Count - MaxOperations);
         if (skipped > 0) Write(page, $"<tr><td>{skipped} earlier ones</td><td/><td/><td/></tr>\n");
         else Write(page, $"<tr><td/><td/><td>initially</td><td>{Escape(order.Initial)}</td></tr>\n");
         foreach (var (operation, state) in order.Steps.Skip(skipped))
-            Row(page, "", operation, Escape(state));
-        Row(page, " class='stuck'", unplaced, "does not fit");
+            WriteRow(page, "", operation, Escape(state));
+        WriteRow(page, " class='stuck'", unplaced, "does not fit");
         page.Append("</table>\n");
     }
 
-    private static void Row(StringBuilder page, string kind, ShownOperation o, string state) =>
+    private static void WriteRow(StringBuilder page, string kind, ShownOperation o, string state) =>
         Write(page, $"<tr{kind}><td>#{o.Number}</td><td>{o.Client}</td><td>{Escape(o.Text)}</td><td>{state}</td></tr>\n");
 }

@@ -8,8 +8,8 @@ internal sealed class PictureLayout
     public const int Left = 90;
     public const int Top = 12;
 
-    private readonly Dictionary<int, int> _rowOf = [];
-    private readonly Dictionary<int, int> _endOf = [];
+    private readonly Dictionary<int, int> _rows = [];
+    private readonly Dictionary<int, int> _ends = [];
     private readonly int _firstEvent;
     private readonly int _lastEvent;
 
@@ -32,14 +32,14 @@ internal sealed class PictureLayout
 
     public static int Y(int row) => Top + (row * RowHeight);
 
-    public int RowOf(ShownOperation operation) => _rowOf[operation.Number];
+    public int GetRow(ShownOperation operation) => _rows[operation.Number];
 
     /// <summary>
     /// Returns the position where a bar ends. The bar of an unanswered operation ends just before the client's next call.
     /// </summary>
-    public double EndOf(ShownOperation operation) => operation.ReturnEvent ?? _endOf[operation.Number] - 0.15;
+    public double GetEnd(ShownOperation operation) => operation.ReturnEvent ?? _ends[operation.Number] - 0.15;
 
-    public bool Shows(ShownOperation operation) => _rowOf.ContainsKey(operation.Number);
+    public bool Shows(ShownOperation operation) => _rows.ContainsKey(operation.Number);
 
     /// <summary>
     /// Returns a position for each operation, as early as its call and its predecessor allow. Operations that fall between the
@@ -49,10 +49,10 @@ internal sealed class PictureLayout
     {
         var slot = 0;
         var slots = order.Steps.Select(s => (s.Operation, Slot: slot = Math.Max(slot, s.Operation.CallEvent)));
-        foreach (var together in slots.Where(p => Shows(p.Operation)).GroupBy(p => p.Slot))
+        foreach (var slotGroup in slots.Where(p => Shows(p.Operation)).GroupBy(p => p.Slot))
         {
-            var count = together.Count();
-            foreach (var (i, (operation, at)) in together.Index()) yield return (operation, X(at + ((i + 1.0) / (count + 1))));
+            var count = slotGroup.Count();
+            foreach (var (i, (operation, at)) in slotGroup.Index()) yield return (operation, X(at + ((i + 1.0) / (count + 1))));
         }
     }
 
@@ -63,8 +63,8 @@ internal sealed class PictureLayout
         var freeFrom = new List<int>();
         for (var i = 0; i < operations.Count; i++)
         {
-            var runsOn = operations[i].ReturnTime is not null || i + 1 == operations.Count;
-            var end = operations[i].ReturnEvent ?? (runsOn ? _lastEvent + 1 : operations[i + 1].CallEvent);
+            var extendsToEnd = operations[i].ReturnTime is not null || i + 1 == operations.Count;
+            var end = operations[i].ReturnEvent ?? (extendsToEnd ? _lastEvent + 1 : operations[i + 1].CallEvent);
             var lane = freeFrom.FindIndex(free => free <= operations[i].CallEvent);
             if (lane < 0)
             {
@@ -72,8 +72,8 @@ internal sealed class PictureLayout
                 freeFrom.Add(0);
             }
 
-            (freeFrom[lane], _endOf[operations[i].Number]) = (end, end);
-            _rowOf[operations[i].Number] = RowCount + lane;
+            (freeFrom[lane], _ends[operations[i].Number]) = (end, end);
+            _rows[operations[i].Number] = RowCount + lane;
         }
 
         RowCount += freeFrom.Count;

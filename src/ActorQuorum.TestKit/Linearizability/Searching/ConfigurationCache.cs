@@ -19,20 +19,20 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
     public bool Add(OperationSet placed, TState state)
     {
         var hash = placed.Hash ^ ((uint)(state is null ? 0 : states.GetHashCode(state)) * 0x9E3779B97F4A7C15);
-        for (var at = _buckets[BucketOf(hash)]; at != 0; at = _entries[at - 1].Next)
+        for (var at = _buckets[GetBucket(hash)]; at != 0; at = _entries[at - 1].Next)
         {
             ref readonly var entry = ref _entries[at - 1];
             if (entry.Hash == hash && Covers(entry, placed) && states.Equals(entry.State, state)) return false;
         }
 
         if (Count == _entries.Length) Grow();
-        ref var bucket = ref _buckets[BucketOf(hash)];
+        ref var bucket = ref _buckets[GetBucket(hash)];
         _entries[Count] = new(hash, bucket, Store(placed), placed.WindowBegin, placed.Window.Length, state);
         bucket = ++Count;
         return true;
     }
 
-    private int BucketOf(ulong hash) => (int)((hash ^ (hash >> 32)) & (ulong)(_buckets.Length - 1));
+    private int GetBucket(ulong hash) => (int)((hash ^ (hash >> 32)) & (ulong)(_buckets.Length - 1));
 
     private bool Covers(in Entry entry, OperationSet placed)
     {
@@ -63,7 +63,7 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
         _buckets = new int[_entries.Length];
         for (var at = 1; at <= Count; at++)
         {
-            ref var bucket = ref _buckets[BucketOf(_entries[at - 1].Hash)];
+            ref var bucket = ref _buckets[GetBucket(_entries[at - 1].Hash)];
             (_entries[at - 1].Next, bucket) = (bucket, at);
         }
     }

@@ -12,7 +12,7 @@ internal sealed class DeadEnds<TState>(IEqualityComparer<TState> states)
     public IEnumerable<int[]> Orders => _found.Select(f => f.Order).OrderBy(order => order.Length);
 
     /// <summary>Records that the search got stuck at the return event with this rank.</summary>
-    public void Note(int rank, TState state, IEnumerable<int> latestFirst)
+    public void Add(int rank, TState state, IEnumerable<int> latestFirst)
     {
         if (rank < MaxRank) return;
         if (rank > MaxRank) _found.Clear();

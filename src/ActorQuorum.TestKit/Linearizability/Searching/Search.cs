@@ -12,10 +12,10 @@ internal sealed class Search<TState, TInput, TOutput>
     private readonly Model<TState, TInput, TOutput> _model;
     private readonly long _maxSteps;
     private readonly PlacedOperation<TInput, TOutput>[] _operations;
-    private readonly int _completed;
+    private readonly int _completedCount;
     private readonly bool[] _readOnly;
     private readonly int[] _twin;
-    private readonly EventLine _line;
+    private readonly EventList _events;
     private readonly OperationSet _placed;
     private readonly ConfigurationCache<TState> _visited;
     private readonly Stack<(int Operation, TState Before)> _order = new();
@@ -29,37 +29,37 @@ internal sealed class Search<TState, TInput, TOutput>
     {
         (_model, _maxSteps, _state) = (model, maxSteps, model.Initial);
         _operations = [.. timeline.Operations.Where(o => !o.IsLost), .. timeline.Operations.Where(o => o.IsLost)];
-        _completed = _operations.Count(o => !o.IsLost);
+        _completedCount = _operations.Count(o => !o.IsLost);
         _readOnly = [.. _operations.Select(o => !o.IsLost && model.IsReadOnly(o.Operation.Input, o.Outcome))];
-        _twin = Twins(_operations, _completed);
-        _line = new([.. _operations.Take(_completed).Select(o => (o.Call, o.Return))]);
-        _placed = new(_completed, _operations.Length - _completed);
+        _twin = FindTwins(_operations, _completedCount);
+        _events = new([.. _operations.Take(_completedCount).Select(o => (o.Call, o.Return))]);
+        _placed = new(_completedCount, _operations.Length - _completedCount);
         _visited = new(model.StateComparer);
         _deadEnds = new(model.StateComparer);
     }
 
-    public SearchEnd<TState, TInput, TOutput> Run(CancellationToken cancellationToken = default)
+    public SearchResult<TState, TInput, TOutput> Run(CancellationToken cancellationToken = default)
     {
         PlaceReads();
         _visited.Add(_placed, _state);
-        _event = _line.First;
-        while (!_line.IsEmpty)
+        _event = _events.First;
+        while (!_events.IsEmpty)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (_steps >= _maxSteps) return End(Verdict.GivenUp);
+            if (_steps >= _maxSteps) return CreateResult(Verdict.GivenUp);
             if (PlaceNext()) continue;
-            _deadEnds.Note(_line.RankOf(_event), _state, _order.Select(o => o.Operation));
-            if (!TakeBack()) return End(Verdict.NotLinearizable);
+            _deadEnds.Add(_events.GetRank(_event), _state, _order.Select(o => o.Operation));
+            if (!Backtrack()) return CreateResult(Verdict.NotLinearizable);
         }
 
-        return End(Verdict.Linearizable);
+        return CreateResult(Verdict.Linearizable);
     }
 
     /// <summary>
     /// For each operation with an unknown outcome, finds the previous such operation with the same input. These twins are
     /// interchangeable, so they are placed only in call order.
     /// </summary>
-    private static int[] Twins(PlacedOperation<TInput, TOutput>[] operations, int completed)
+    private static int[] FindTwins(PlacedOperation<TInput, TOutput>[] operations, int completed)
     {
         var latest = new Dictionary<TInput, int>();
         var twins = new int[operations.Length];
@@ -75,27 +75,27 @@ internal sealed class Search<TState, TInput, TOutput>
     /// <summary>Places the next candidate that leads to a new configuration. Continues after the last candidate that was tried.</summary>
     private bool PlaceNext()
     {
-        while (_line.IsCall(_event))
+        while (_events.IsCall(_event))
         {
-            var candidate = _line.OperationAt(_event);
-            _event = _line.After(_event);
+            var candidate = _events.OperationAt(_event);
+            _event = _events.After(_event);
             if (!_readOnly[candidate] && TryPlace(candidate)) return true;
         }
 
-        while (_lostAt < _operations.Length - _completed && _operations[_completed + _lostAt].Call < _line.RankOf(_event))
-            if (TryPlace(_completed + _lostAt++)) return true;
+        while (_lostAt < _operations.Length - _completedCount && _operations[_completedCount + _lostAt].Call < _events.GetRank(_event))
+            if (TryPlace(_completedCount + _lostAt++)) return true;
         return false;
     }
 
     private bool TryPlace(int operation)
     {
-        if (operation >= _completed && !IsNextOfTwins(operation)) return false;
+        if (operation >= _completedCount && !IsNextOfTwins(operation)) return false;
         var (isLegal, next) = StepFrom(_state, operation);
-        if (!isLegal || IsIdle(operation, next)) return false;
+        if (!isLegal || IsRedundant(operation, next)) return false;
         Place(operation, next);
         PlaceReads();
-        (_event, _lostAt) = (_line.First, 0);
-        return _visited.Add(_placed, _state) || !TakeBack();
+        (_event, _lostAt) = (_events.First, 0);
+        return _visited.Add(_placed, _state) || !Backtrack();
     }
 
     /// <summary>
@@ -103,10 +103,10 @@ internal sealed class Search<TState, TInput, TOutput>
     /// </summary>
     private void PlaceReads()
     {
-        var before = EventLine.End;
-        for (var at = _line.First; at != EventLine.End && _line.IsCall(at); at = _line.After(before))
+        var before = EventList.End;
+        for (var at = _events.First; at != EventList.End && _events.IsCall(at); at = _events.After(before))
         {
-            var operation = _line.OperationAt(at);
+            var operation = _events.OperationAt(at);
             if (_readOnly[operation] && StepFrom(_state, operation).IsLegal) Place(operation, _state);
             else before = at;
         }
@@ -116,34 +116,34 @@ internal sealed class Search<TState, TInput, TOutput>
     {
         _order.Push((operation, _state));
         _state = next;
-        if (operation >= _completed)
+        if (operation >= _completedCount)
         {
-            _placed.FlipLost(operation - _completed);
+            _placed.FlipLost(operation - _completedCount);
             return;
         }
 
         _placed.Add(operation);
-        _line.Lift(operation);
+        _events.Remove(operation);
     }
 
     /// <summary>
     /// Undoes the last choice and the reads placed after it, and moves to the next candidate. Returns false if no choice is left.
     /// </summary>
-    private bool TakeBack()
+    private bool Backtrack()
     {
         while (_order.TryPop(out var last))
         {
             (var operation, _state) = last;
-            if (operation >= _completed)
+            if (operation >= _completedCount)
             {
-                _placed.FlipLost(operation - _completed);
-                (_event, _lostAt) = (_line.FirstReturn, operation - _completed + 1);
+                _placed.FlipLost(operation - _completedCount);
+                (_event, _lostAt) = (_events.FirstReturn, operation - _completedCount + 1);
                 return true;
             }
 
             _placed.Remove(operation);
-            _line.PutBack(operation);
-            (_event, _lostAt) = (_line.AfterCallOf(operation), 0);
+            _events.Restore(operation);
+            (_event, _lostAt) = (_events.AfterCallOf(operation), 0);
             if (!_readOnly[operation]) return true;
         }
 
@@ -151,16 +151,16 @@ internal sealed class Search<TState, TInput, TOutput>
     }
 
     private bool IsNextOfTwins(int operation) =>
-        !_placed.HasLost(operation - _completed) && (_twin[operation] < 0 || _placed.HasLost(_twin[operation] - _completed));
+        !_placed.HasLost(operation - _completedCount) && (_twin[operation] < 0 || _placed.HasLost(_twin[operation] - _completedCount));
 
     /// <summary>
     /// Whether a placement can be pruned because an operation with an unknown outcome would have no effect. Either this operation
     /// leaves the state unchanged, or it hides the effect of the operation placed just before it.
     /// </summary>
-    private bool IsIdle(int operation, TState next)
+    private bool IsRedundant(int operation, TState next)
     {
-        if (operation >= _completed && _model.StateComparer.Equals(next, _state)) return true;
-        if (!_order.TryPeek(out var last) || last.Operation < _completed) return false;
+        if (operation >= _completedCount && _model.StateComparer.Equals(next, _state)) return true;
+        if (!_order.TryPeek(out var last) || last.Operation < _completedCount) return false;
         var (isLegal, without) = StepFrom(last.Before, operation);
         return isLegal && _model.StateComparer.Equals(without, next);
     }
@@ -171,11 +171,11 @@ internal sealed class Search<TState, TInput, TOutput>
         return _model.Step(state, _operations[operation].Operation.Input, _operations[operation].Outcome);
     }
 
-    private SearchEnd<TState, TInput, TOutput> End(Verdict verdict) => new(
-        verdict, _steps, [.. Named(_order.Select(o => o.Operation).Reverse())], _deadEnds.MaxRank,
-        [.. _deadEnds.Orders.Select(order => Named(order).ToArray())]);
+    private SearchResult<TState, TInput, TOutput> CreateResult(Verdict verdict) => new(
+        verdict, _steps, [.. ToOperations(_order.Select(o => o.Operation).Reverse())], _deadEnds.MaxRank,
+        [.. _deadEnds.Orders.Select(order => ToOperations(order).ToArray())]);
 
-    private IEnumerable<PlacedOperation<TInput, TOutput>> Named(IEnumerable<int> order) => order.Select(at => _operations[at]);
+    private IEnumerable<PlacedOperation<TInput, TOutput>> ToOperations(IEnumerable<int> order) => order.Select(at => _operations[at]);
 }
 
 /// <summary>The result of a search.</summary>
@@ -184,7 +184,7 @@ internal sealed class Search<TState, TInput, TOutput>
 /// <param name="Order">The order that was found, or the last one tried.</param>
 /// <param name="FurthestReturn">The rank of the latest return that the search got stuck at; -1 if there was none.</param>
 /// <param name="FurthestOrders">Some orders that reached it, with different states.</param>
-internal sealed record SearchEnd<TState, TInput, TOutput>(
+internal sealed record SearchResult<TState, TInput, TOutput>(
     Verdict Verdict,
     long Steps,
     IReadOnlyList<PlacedOperation<TInput, TOutput>> Order,

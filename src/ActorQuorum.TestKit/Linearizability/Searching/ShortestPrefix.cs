@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// of its last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
 /// </summary>
 internal sealed record ShortestPrefix<TState, TInput, TOutput>(
-    Timeline<TInput, TOutput> Timeline, SearchEnd<TState, TInput, TOutput> End, int LastReturn, bool IsShortest)
+    Timeline<TInput, TOutput> Timeline, SearchResult<TState, TInput, TOutput> Result, int LastReturn, bool IsShortest)
     where TInput : notnull
 {
     /// <summary>
@@ -13,19 +13,19 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     /// the furthest return of the failed search, which found an order for everything before it. It can end later, because operations that
     /// are still running have no known outcome in a prefix.
     /// </summary>
-    public static ShortestPrefix<TState, TInput, TOutput> Of(
+    public static ShortestPrefix<TState, TInput, TOutput> Find(
         Model<TState, TInput, TOutput> model,
-        Timeline<TInput, TOutput> whole,
-        SearchEnd<TState, TInput, TOutput> end,
+        Timeline<TInput, TOutput> history,
+        SearchResult<TState, TInput, TOutput> failedSearch,
         long maxSteps,
         CancellationToken cancellationToken)
     {
-        var returns = whole.Returns;
-        var best = new ShortestPrefix<TState, TInput, TOutput>(whole, end, returns[^1], IsShortest: true);
-        var (low, high) = (Array.BinarySearch(returns, end.FurthestReturn), returns.Length - 1);
-        for (var middle = low; best.Timeline == whole || low < high; middle = low + ((high - low) / 2))
+        var returns = history.Returns;
+        var best = new ShortestPrefix<TState, TInput, TOutput>(history, failedSearch, returns[^1], IsShortest: true);
+        var (low, high) = (Array.BinarySearch(returns, failedSearch.FurthestReturn), returns.Length - 1);
+        for (var middle = low; best.Timeline == history || low < high; middle = low + ((high - low) / 2))
         {
-            var prefix = whole.UpTo(returns[middle]);
+            var prefix = history.UpTo(returns[middle]);
             var search = new Search<TState, TInput, TOutput>(model, prefix, maxSteps).Run(cancellationToken);
             if (search.Verdict == Verdict.GivenUp) return best with { IsShortest = false };
             if (search.Verdict == Verdict.Linearizable)

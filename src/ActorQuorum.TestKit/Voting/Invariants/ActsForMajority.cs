@@ -9,20 +9,20 @@ namespace ActorQuorum.TestKit.Voting.Invariants;
 internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 {
     private readonly SortedDictionary<MemberId, VotingEpoch> _latest = [];
-    private readonly SortedSet<(MemberId Start, FormationId Formation, long Counter)> _kept = [];
+    private readonly SortedSet<(MemberId Start, FormationId Formation, long Counter)> _stored = [];
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
     {
         if (now.Acting.IsNone || now.Acting == before.Acting) return;
-        Require(voter.Kept == now.Acting, $"{voter.Name} acts in {now.Acting} while its disk holds {voter.Kept}");
+        Require(voter.StoredEpoch == now.Acting, $"{voter.Name} acts in {now.Acting} while its disk holds {voter.StoredEpoch}");
         var (accepted, all) = (0, 0);
         foreach (var entry in voter.Core.Roster.Members)
         {
-            var hasAccepted = _kept.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
+            var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
 
             // An accepted epoch still counts if the member leaves later.
             if (!hasAccepted
-                && (cluster.HasSaidGoodbye(entry.Id) || IsElsewhere(_latest.GetValueOrDefault(entry.Id), now.Acting) || HasLeft(entry)))
+                && (cluster.HasSaidGoodbye(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting) || HasLeft(entry)))
             {
                 continue;
             }
@@ -44,12 +44,12 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     }
 
     /// <summary>Records that a node has stored an epoch. The record survives a restart of the node.</summary>
-    public void Kept(SimulatedVoter voter)
+    public void RecordStoredEpoch(SimulatedVoter voter)
     {
-        var start = voter.Self!.Id;
-        _kept.Add((start, voter.Kept.Formation, voter.Kept.Counter));
-        _latest[start] = voter.Kept;
+        var memberId = voter.Self!.Id;
+        _stored.Add((memberId, voter.StoredEpoch.Formation, voter.StoredEpoch.Counter));
+        _latest[memberId] = voter.StoredEpoch;
     }
 
-    private static bool IsElsewhere(VotingEpoch kept, VotingEpoch acting) => !kept.IsNone && kept.Formation != acting.Formation;
+    private static bool IsInOtherFormation(VotingEpoch stored, VotingEpoch acting) => !stored.IsNone && stored.Formation != acting.Formation;
 }

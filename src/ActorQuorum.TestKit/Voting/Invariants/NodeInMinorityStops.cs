@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Voting.Invariants;
 /// </summary>
 internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvariant
 {
-    private static readonly TimeSpan s_glance = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Exceeds the time that a node waits for a member that it has never heard from.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
@@ -16,16 +16,16 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
     {
-        var (start, lookedAt, since) = _seen.GetValueOrDefault(voter.Number);
-        if (start == now.Start && cluster.Now - lookedAt < s_glance) return;
+        var (start, checkedAt, since) = _seen.GetValueOrDefault(voter.Number);
+        if (start == now.Id && cluster.Now - checkedAt < s_checkInterval) return;
 
         // A node that was paused or delayed between two checks needs more time.
-        var isFresh = start != now.Start || cluster.Now - lookedAt > 2 * s_glance || voter.MaxTurnDelay > TimeSpan.Zero;
+        var isFresh = start != now.Id || cluster.Now - checkedAt > 2 * s_checkInterval || voter.MaxTurnDelay > TimeSpan.Zero;
         if (isFresh || !IsMinority(voter.Core)) since = cluster.Now;
-        _seen[voter.Number] = (now.Start, cluster.Now, since);
+        _seen[voter.Number] = (now.Id, cluster.Now, since);
         if (cluster.Now - since < s_timeout) return;
         Require(
-            voter.Core.IsLeaving || (voter.Waits && !voter.IsActing),
+            voter.Core.IsLeaving || (voter.WaitsInMinority && !voter.IsActing),
             $"{voter} has seen more lost than live for {cluster.Now - since}");
     }
 
@@ -36,9 +36,9 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
         foreach (var other in core.Others)
         {
             if (!other.IsInRoster) continue;
-            var isBack = other.State == MemberState.Known
-                && core.Others.Any(back => back.State == MemberState.Live && back.Member.IsReturnOf(other.Member));
-            if (other.State == MemberState.Live || isBack) live++;
+            var hasReturned = other.State == MemberState.Known
+                && core.Others.Any(candidate => candidate.State == MemberState.Live && candidate.Member.IsRestartOf(other.Member));
+            if (other.State == MemberState.Live || hasReturned) live++;
             else if (other.State == MemberState.Lost) lost++;
         }
 

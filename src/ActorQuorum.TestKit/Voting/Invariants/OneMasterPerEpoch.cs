@@ -17,10 +17,10 @@ internal sealed class OneMasterPerEpoch : VotingInvariant
         if (_latest.TryGetValue(formation, out var latest))
         {
             Require(
-                counter > latest.Counter || (counter == latest.Counter && latest.Master == now.Start),
+                counter > latest.Counter || (counter == latest.Counter && latest.Master == now.Id),
                 $"{voter.Name} acts in {now.Acting}, but {latest.Master} has acted in {latest.Counter}");
         }
 
-        _latest[formation] = (counter, now.Start);
+        _latest[formation] = (counter, now.Id);
     }
 }

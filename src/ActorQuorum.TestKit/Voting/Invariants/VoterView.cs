@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Voting.Invariants;
 /// in which the node acts as master, if any. The member id changes every time the node starts.
 /// </summary>
 internal readonly record struct VoterView(
-    MemberId Start, VotingRole Role, VotingEpoch Epoch, VotingEpoch Acting, Participation Participation)
+    MemberId Id, VotingRole Role, VotingEpoch Epoch, VotingEpoch Acting, Participation Participation)
 {
     public static VoterView Of(SimulatedVoter voter)
     {

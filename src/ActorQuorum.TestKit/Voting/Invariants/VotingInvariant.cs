@@ -10,8 +10,8 @@ internal abstract class VotingInvariant
     {
     }
 
-    protected void Require(bool holds, FormattableString otherwise)
+    protected void Require(bool condition, FormattableString failureMessage)
     {
-        if (!holds) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(otherwise));
+        if (!condition) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(failureMessage));
     }
 }

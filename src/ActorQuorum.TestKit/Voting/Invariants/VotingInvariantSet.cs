@@ -9,28 +9,28 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
 {
     private readonly NoFailure _failures = new();
     private readonly OneActingMaster _oneActing = new();
-    private readonly NodeInMinorityStops _quits = new(cluster);
+    private readonly NodeInMinorityStops _minorityStops = new(cluster);
     private readonly ActsForMajority _forMajority = new(cluster);
     private readonly VotingInvariant[] _onChange = [new OneMasterPerEpoch(), new EpochsRise(), new ActsOnceSettled()];
     private readonly SortedSet<FormationId> _formations = [];
-    private readonly SortedDictionary<int, VotingEpoch> _kept = [];
-    private readonly SortedDictionary<int, VoterView> _before = [];
+    private readonly SortedDictionary<int, VotingEpoch> _storedEpochs = [];
+    private readonly SortedDictionary<int, VoterView> _lastViews = [];
 
-    public VotingCoverage Reached { get; } = new();
+    public VotingCoverage Coverage { get; } = new();
 
     public void Stepped(SimulatedVoter voter)
     {
-        _failures.Look(voter);
+        _failures.Check(voter);
         if (!voter.IsRunning || voter.Actors is null) return;
-        var before = _before.GetValueOrDefault(voter.Number);
+        var before = _lastViews.GetValueOrDefault(voter.Number);
         var now = VoterView.Of(voter);
-        if (before.Start != now.Start) before = new(now.Start, default, default, default, default);
-        if (_kept.GetValueOrDefault(voter.Number) != voter.Kept) _forMajority.Kept(voter);
-        _kept[voter.Number] = voter.Kept;
+        if (before.Id != now.Id) before = new(now.Id, default, default, default, default);
+        if (_storedEpochs.GetValueOrDefault(voter.Number) != voter.StoredEpoch) _forMajority.RecordStoredEpoch(voter);
+        _storedEpochs[voter.Number] = voter.StoredEpoch;
         _oneActing.Stepped(voter, before, now);
-        _quits.Stepped(voter, before, now);
+        _minorityStops.Stepped(voter, before, now);
         if (now == before) return;
-        _before[voter.Number] = now;
+        _lastViews[voter.Number] = now;
         cluster.Simulation.Trace.Add(
             cluster.Now, TraceKind.State, voter.Number,
             now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
@@ -41,11 +41,11 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
 
     private void Count(SimulatedVoter voter, VoterView before, VoterView now)
     {
-        if (now.Acting != before.Acting && !now.Acting.IsNone) Reached.Masterships++;
-        if (now.Acting.IsNone && !before.Acting.IsNone) Reached.StepDowns++;
-        if (now.Acting.IsNone && !before.Acting.IsNone && voter.Age >= voter.Core.ActingUntil) Reached.LeasesLost++;
-        if (now.Participation == Participation.Waiting && before.Participation != Participation.Waiting) Reached.Waits++;
-        if (!now.Acting.IsNone && _formations.Add(now.Acting.Formation)) Reached.Formations++;
-        if (now.Epoch.Formation != before.Epoch.Formation && !now.Epoch.IsNone && !before.Epoch.IsNone) Reached.FormationSwitches++;
+        if (now.Acting != before.Acting && !now.Acting.IsNone) Coverage.Masterships++;
+        if (now.Acting.IsNone && !before.Acting.IsNone) Coverage.StepDowns++;
+        if (now.Acting.IsNone && !before.Acting.IsNone && voter.Age >= voter.Core.ActingUntil) Coverage.LeasesLost++;
+        if (now.Participation == Participation.Waiting && before.Participation != Participation.Waiting) Coverage.Waits++;
+        if (!now.Acting.IsNone && _formations.Add(now.Acting.Formation)) Coverage.Formations++;
+        if (now.Epoch.Formation != before.Epoch.Formation && !now.Epoch.IsNone && !before.Epoch.IsNone) Coverage.FormationSwitches++;
     }
 }

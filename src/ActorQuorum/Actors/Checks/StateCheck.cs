@@ -5,15 +5,15 @@ namespace ActorQuorum.Actors.Checks;
 
 /// <summary>The leader's comparison of the voters' states at one revision.</summary>
 /// <remarks>The voters include the leader. The timeout is the minimum time to wait for missing replies.</remarks>
-internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollection<MemberId> voters, TimeSpan began, TimeSpan timeout)
+internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollection<MemberId> voters, TimeSpan startedAt, TimeSpan timeout)
 {
-    private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
+    private static readonly TimeSpan s_maxDuration = TimeSpan.FromDays(1);
     private readonly SortedDictionary<MemberId, ulong?> _answers = [];
-    private TimeSpan _deadline = began + s_max;
+    private TimeSpan _deadline = startedAt + s_maxDuration;
 
     public long Number => number;
 
-    public bool IsOver(TimeSpan now) => _answers.Count == voters.Count || now >= _deadline;
+    public bool IsFinished(TimeSpan now) => _answers.Count == voters.Count || now >= _deadline;
 
     /// <summary>Records a member's reply. The hash is null if the member could not compute it.</summary>
     public void Add(MemberId member, ulong? hash, TimeSpan now)
@@ -21,7 +21,7 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
         if (voters.Contains(member)) _answers[member] = hash;
 
         // Hashing a large state can take arbitrarily long, so wait for the other voters at least as long as the leader took.
-        if (member == leader) _deadline = now + Max(timeout, now - began);
+        if (member == leader) _deadline = now + Max(timeout, now - startedAt);
     }
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
@@ -46,7 +46,7 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
         {
             IsDisputed = groups.Count > 1
                 && !groups.Exists(group => membership.IsQuorum(member => group.Contains(member) || IsMissing(member))),
-            IsOpen = groups.Count > 1,
+            IsUndecided = groups.Count > 1,
         };
     }
 }
@@ -60,7 +60,7 @@ internal readonly record struct StateVerdict(ImmutableArray<MemberId> Agreeing, 
     public bool IsComplete { get; init; }
 
     /// <summary>Whether the reported hashes differ and none of them has a majority.</summary>
-    public bool IsOpen { get; init; }
+    public bool IsUndecided { get; init; }
 
     /// <summary>
     /// Whether no hash could reach a majority even with the missing replies. The correct state then cannot be determined.

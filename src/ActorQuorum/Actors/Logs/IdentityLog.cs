@@ -10,13 +10,13 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
     private TimeSpan _next = Timeout;
     private bool _couldVote;
-    private bool _saidForeign;
+    private bool _hasLoggedForeignCluster;
 
     public void Check(RaftCore core, TimeSpan now)
     {
-        if (core.IsFoundedElsewhere && !_saidForeign)
+        if (core.IsFoundedElsewhere && !_hasLoggedForeignCluster)
         {
-            _saidForeign = true;
+            _hasLoggedForeignCluster = true;
             logger.LogError(
                 "{Node} has founded a new cluster, but its configured cluster already exists and has this node as a member. "
                 + "It ignores the leader of that cluster. "
@@ -31,19 +31,19 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
         else if (now >= _next)
         {
             _next = now + Period;
-            Remind(core);
+            LogReason(core);
         }
     }
 
-    private void Remind(RaftCore core)
+    private void LogReason(RaftCore core)
     {
-        var unheard = core.UnknownFounders;
+        var missingFounders = core.UnknownFounders;
         if (core.IsReplaced || !core.Leader.IsNone)
             logger.LogInformation(
                 "{Node} has a new data directory, and cannot vote until a majority of the other members has accepted it", self);
-        else if (!unheard.IsEmpty)
+        else if (!missingFounders.IsEmpty)
             logger.LogInformation(
                 "{Node} waits for {Missing}: the first start needs all members, later starts need a majority",
-                self, string.Join(", ", unheard.Select(nameOf)));
+                self, string.Join(", ", missingFounders.Select(nameOf)));
     }
 }

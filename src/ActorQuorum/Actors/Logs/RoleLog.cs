@@ -6,16 +6,16 @@ namespace ActorQuorum.Actors.Logs;
 /// <summary>Logs role changes: the new role, its term and the reason.</summary>
 internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string> nameOf)
 {
-    private Role _shown = Role.Follower;
+    private Role _lastLoggedRole = Role.Follower;
     private (MemberId Leader, long Term) _followed;
 
     /// <summary>Whether this node has been the leader and has not heard from another leader since.</summary>
-    private bool _hasLedSince;
+    private bool _wasLastLeader;
 
     public void Write(RoleChange change)
     {
-        if (change.To == Role.Leader) _hasLedSince = true;
-        else if (!change.Leader.IsNone) _hasLedSince = false;
+        if (change.To == Role.Leader) _wasLastLeader = true;
+        else if (!change.Leader.IsNone) _wasLastLeader = false;
         if (change.To == Role.PreCandidate)
         {
             // A pre-vote changes nothing yet. The candidacy is logged at a higher level.
@@ -23,8 +23,8 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
             return;
         }
 
-        var from = _shown;
-        _shown = change.To;
+        var from = _lastLoggedRole;
+        _lastLoggedRole = change.To;
         if (from == change.To && change.To == Role.Follower)
         {
             // A follower that timed out and then heard from the same leader again has nothing new to log.
@@ -41,7 +41,7 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
     private string Reason(RoleChange change) => change.Cause switch
     {
         RoleCause.LeaderSilent or RoleCause.PreVotesWon when change.Other.IsNone => "no leader yet",
-        RoleCause.LeaderSilent or RoleCause.PreVotesWon when _hasLedSince => "no leader since it stepped down",
+        RoleCause.LeaderSilent or RoleCause.PreVotesWon when _wasLastLeader => "no leader since it stepped down",
         RoleCause.LeaderSilent or RoleCause.PreVotesWon =>
             $"no message from {nameOf(change.Other)} for {change.Silence.TotalMilliseconds:F0} ms",
         RoleCause.VotesWon => $"votes {string.Join(", ", change.Votes.Select(nameOf).Order(StringComparer.Ordinal))}",

@@ -45,7 +45,7 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
     public Request? Find(long id) => _byId.GetValueOrDefault(id);
 
     /// <summary>Defers a request until it can be routed again, typically when a leader is known.</summary>
-    public void Wait(Request request)
+    public void Defer(Request request)
     {
         request.Stage = RequestStage.Waiting;
         _waiting[request.Id] = request;
@@ -60,7 +60,7 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
         return waiting;
     }
 
-    public void Logged(Accepted accepted)
+    public void MarkLogged(Accepted accepted)
     {
         if (Find(accepted.RequestId) is not { } request) return;
         request.Stage = RequestStage.InLog;
@@ -70,7 +70,7 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
 
     /// <summary>Answers the requests of applied commands.</summary>
     /// <returns>The requests whose entry was replaced by another one. They had no effect.</returns>
-    public ImmutableArray<Request> Applied(ImmutableArray<AppliedCommand> commands, DurationTally seconds, TimeSpan now)
+    public ImmutableArray<Request> CompleteApplied(ImmutableArray<AppliedCommand> commands, DurationTally seconds, TimeSpan now)
     {
         foreach (var (index, term, result) in commands)
         {
@@ -99,9 +99,9 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
         return true;
     }
 
-    public ImmutableArray<Request> Forwarded() => [.. _byId.Values.Where(request => request.Stage == RequestStage.Forwarded)];
+    public ImmutableArray<Request> GetForwarded() => [.. _byId.Values.Where(request => request.Stage == RequestStage.Forwarded)];
 
-    public ImmutableArray<Request> Overdue(TimeSpan now) => [.. _byId.Values.Where(request => request.Deadline <= now)];
+    public ImmutableArray<Request> GetOverdue(TimeSpan now) => [.. _byId.Values.Where(request => request.Deadline <= now)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
 }

@@ -12,19 +12,19 @@ namespace ActorQuorum.Actors.Requests;
 /// The leader polls every member that responds to heartbeats, so lost messages and undetected restarts are harmless. A member
 /// that has been silent for an election timeout does not delay commands.
 /// </remarks>
-/// <param name="own">This node's processors. If empty, all processor commands are refused and no member is polled.</param>
-/// <param name="silence">The election timeout. A silent member counts as reachable for this long, and has this long to reply.</param>
+/// <param name="localProcessors">This node's processors. If empty, all processor commands are refused and no member is polled.</param>
+/// <param name="electionTimeout">The election timeout. A silent member counts as reachable for this long, and has this long to reply.</param>
 /// <param name="ask">Sends a request with the given number, and returns whether it was sent.</param>
 /// <param name="firstNumber">The first request number of this process.</param>
 /// <param name="log">Logs missing processors.</param>
 internal sealed class ProcessorAvailability(
-    ImmutableArray<string> own, TimeSpan silence, Func<MemberId, long, bool> ask, long firstNumber, ProcessorLog log)
+    ImmutableArray<string> localProcessors, TimeSpan electionTimeout, Func<MemberId, long, bool> ask, long firstNumber, ProcessorLog log)
 {
     /// <summary>The polling interval once a member has replied or timed out.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The number of requests sent to a member before it times out.</summary>
-    private const int Questions = 4;
+    private const int MaxAttempts = 4;
 
     private readonly SortedDictionary<MemberId, ProcessorState> _others = [];
     private long _number = firstNumber;
@@ -34,17 +34,17 @@ internal sealed class ProcessorAvailability(
         Unreachable,
 
         /// <summary>The member is reachable, and still has time to answer.</summary>
-        Asked,
+        Pending,
 
         /// <summary>The member is reachable, but has not answered in time.</summary>
         NoAnswer,
 
-        Lacks,
+        Unsupported,
 
-        Has,
+        Supported,
     }
 
-    public ImmutableArray<string> Own => own;
+    public ImmutableArray<string> LocalProcessors => localProcessors;
 
     /// <summary>
     /// Called when this node becomes the leader. Commands that were waiting for a leader arrive before any heartbeat reply, so
@@ -53,17 +53,17 @@ internal sealed class ProcessorAvailability(
     public void Begin(IEnumerable<MemberId> others, TimeSpan now)
     {
         _others.Clear();
-        if (own.IsEmpty) return;
+        if (localProcessors.IsEmpty) return;
         foreach (var other in others) Expect(other, now, now);
     }
 
     public void RecordContact(MemberId member, TimeSpan now)
     {
-        if (own.IsEmpty) return;
-        if (!_others.TryGetValue(member, out var state) || state.IsUnreachable(now, silence))
+        if (localProcessors.IsEmpty) return;
+        if (!_others.TryGetValue(member, out var state) || state.IsUnreachable(now, electionTimeout))
             _others[member] = state = new(++_number, now, now);
         state.Answered(now);
-        if (now >= state.AskNext) Ask(member, state, now);
+        if (now >= state.NextRequestAt) Ask(member, state, now);
     }
 
     /// <summary>Forgets the member's processors, because it may restart with a different build.</summary>
@@ -79,7 +79,7 @@ internal sealed class ProcessorAvailability(
         if (!_others.TryGetValue(member, out var state) || state.Number != number) return false;
         if (state.Names is { } known && known.AsSpan().SequenceEqual(names.AsSpan())) return false;
         state.Names = names;
-        log.ProcessorsReported(member, own.Where(name => !ProcessorSet.IsAmong(names, name)));
+        log.ProcessorsReported(member, localProcessors.Where(name => !ProcessorSet.Contains(names, name)));
         return true;
     }
 
@@ -90,37 +90,37 @@ internal sealed class ProcessorAvailability(
     public bool Admits(string processor, TimeSpan now, out string? rejection)
     {
         rejection = null;
-        if (!ProcessorSet.IsAmong(own, processor))
+        if (!ProcessorSet.Contains(localProcessors, processor))
         {
             rejection = ProcessorRefusal.Unknown(processor, log.Self);
             return false;
         }
 
-        var (isAsked, unanswered, lacking) = (false, (List<string>?)null, (List<string>?)null);
+        var (isPending, unanswered, lacking) = (false, (List<string>?)null, (List<string>?)null);
         foreach (var (member, state) in _others)
         {
-            switch (StateOf(state, processor, now))
+            switch (GetSupport(state, processor, now))
             {
-                case CommandSupport.Asked: isAsked = true; break;
+                case CommandSupport.Pending: isPending = true; break;
                 case CommandSupport.NoAnswer: (unanswered ??= []).Add(log.NameOf(member)); break;
-                case CommandSupport.Lacks: (lacking ??= []).Add(log.NameOf(member)); break;
+                case CommandSupport.Unsupported: (lacking ??= []).Add(log.NameOf(member)); break;
             }
         }
 
-        if (lacking is not null) rejection = ProcessorRefusal.Lacking(processor, lacking);
+        if (lacking is not null) rejection = ProcessorRefusal.MissingOnMembers(processor, lacking);
         else if (unanswered is not null) rejection = ProcessorRefusal.NoAnswer(processor, unanswered);
-        return rejection is null && !isAsked;
+        return rejection is null && !isPending;
     }
 
     /// <summary>Returns the reachable members that still have time to answer.</summary>
-    public IReadOnlyCollection<string> Awaited(TimeSpan now) =>
-        [.. _others.Where(other => StateOf(other.Value, "", now) == CommandSupport.Asked).Select(other => log.NameOf(other.Key))];
+    public IReadOnlyCollection<string> GetPendingMembers(TimeSpan now) =>
+        [.. _others.Where(other => GetSupport(other.Value, "", now) == CommandSupport.Pending).Select(other => log.NameOf(other.Key))];
 
-    private CommandSupport StateOf(ProcessorState state, string processor, TimeSpan now)
+    private CommandSupport GetSupport(ProcessorState state, string processor, TimeSpan now)
     {
-        if (state.IsUnreachable(now, silence)) return CommandSupport.Unreachable;
-        if (state.Names is { } names) return ProcessorSet.IsAmong(names, processor) ? CommandSupport.Has : CommandSupport.Lacks;
-        return now - state.Since < silence ? CommandSupport.Asked : CommandSupport.NoAnswer;
+        if (state.IsUnreachable(now, electionTimeout)) return CommandSupport.Unreachable;
+        if (state.Names is { } names) return ProcessorSet.Contains(names, processor) ? CommandSupport.Supported : CommandSupport.Unsupported;
+        return now - state.Since < electionTimeout ? CommandSupport.Pending : CommandSupport.NoAnswer;
     }
 
     /// <summary>Sends a new request and marks the member's reply as outstanding. Forgets the member if sending fails.</summary>
@@ -133,7 +133,7 @@ internal sealed class ProcessorAvailability(
 
     private bool Ask(MemberId member, ProcessorState state, TimeSpan now)
     {
-        state.AskNext = now + (state.Names is null && now - state.Since < silence ? silence / Questions : RepeatPeriod);
+        state.NextRequestAt = now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : RepeatPeriod);
         return ask(member, state.Number);
     }
 
@@ -151,12 +151,12 @@ internal sealed class ProcessorAvailability(
         /// <summary>When the reply timeout started.</summary>
         public TimeSpan Since { get; private set; } = now;
 
-        public TimeSpan AskNext { get; set; }
+        public TimeSpan NextRequestAt { get; set; }
 
         /// <summary>The member's processors. Null if it has not answered.</summary>
         public ImmutableArray<string>? Names { get; set; }
 
-        public bool IsUnreachable(TimeSpan at, TimeSpan silence) => at - HeardAt >= silence;
+        public bool IsUnreachable(TimeSpan at, TimeSpan electionTimeout) => at - HeardAt >= electionTimeout;
 
         public void Answered(TimeSpan at)
         {

@@ -11,7 +11,7 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
 {
     public void Answer(CommandResult result) => outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null));
 
-    public void Show(IStateView view) => throw new UnreachableException("a follower answers its queries from its own state");
+    public void AnswerFrom(IStateView view) => throw new UnreachableException("a follower answers its queries from its own state");
 
     public void Fail(QuorumError error, string message) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, error, message));
 

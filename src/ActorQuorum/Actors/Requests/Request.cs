@@ -9,7 +9,7 @@ internal interface IReplyTo
     void Answer(CommandResult result);
 
     /// <summary>Provides the state from which to answer the query.</summary>
-    void Show(IStateView view);
+    void AnswerFrom(IStateView view);
 
     void Fail(QuorumError error, string message);
 }

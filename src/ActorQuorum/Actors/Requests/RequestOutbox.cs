@@ -67,14 +67,14 @@ internal sealed class RequestOutbox(IPeers peers)
         }
         else
         {
-            Lose(to, reply, size);
+            SendTooLargeError(to, reply, size);
         }
     }
 
     /// <summary>Sends the batches collected during the turn, and returns the requests that definitely were not sent.</summary>
     public IReadOnlyList<Forward> Flush()
     {
-        foreach (var (to, batch) in _batches) Empty(to, batch);
+        foreach (var (to, batch) in _batches) FlushBatch(to, batch);
         if (_unsent.Count == 0) return [];
         var unsent = _unsent;
         _unsent = [];
@@ -86,13 +86,13 @@ internal sealed class RequestOutbox(IPeers peers)
     private void SendLarge(MemberId to, ForwardReply reply, int size)
     {
         _largeBytes += size;
-        if (!peers.Send(to, reply)) Lose(to, reply, size);
+        if (!peers.Send(to, reply)) SendTooLargeError(to, reply, size);
     }
 
     /// <summary>
     /// Sends an error in place of a reply that is too large for a frame or the queue, so that the follower need not time out.
     /// </summary>
-    private void Lose(MemberId to, ForwardReply reply, int size) => Send(to, new ForwardReply(
+    private void SendTooLargeError(MemberId to, ForwardReply reply, int size) => Send(to, new ForwardReply(
         reply.RequestId, null, QuorumError.OutcomeUnknown,
         $"the command was applied, but the leader's answer of {size} bytes is too large for a message between nodes; "
         + "send the request to the leader, or ask for less data"));
@@ -102,13 +102,13 @@ internal sealed class RequestOutbox(IPeers peers)
     private Batch BatchFor(MemberId to, int size)
     {
         if (!_batches.TryGetValue(to, out var batch)) _batches[to] = batch = new();
-        if (batch.SizeBytes + size > BatchBytes) Empty(to, batch);
+        if (batch.SizeBytes + size > BatchBytes) FlushBatch(to, batch);
         batch.SizeBytes += size + OverheadBytes;
         return batch;
     }
 
     /// <summary>Sends a batch. Replies that cannot be sent are dropped, and the follower notices the lost connection.</summary>
-    private void Empty(MemberId to, Batch batch)
+    private void FlushBatch(MemberId to, Batch batch)
     {
         if (!Send(to, batch)) _unsent.AddRange(batch.Forwards);
         batch.Clear();

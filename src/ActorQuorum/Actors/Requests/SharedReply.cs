@@ -11,9 +11,9 @@ internal sealed class SharedReply(ImmutableArray<IReplyTo> clients) : IReplyTo
         foreach (var client in clients) client.Answer(result);
     }
 
-    public void Show(IStateView view)
+    public void AnswerFrom(IStateView view)
     {
-        foreach (var client in clients) client.Show(view);
+        foreach (var client in clients) client.AnswerFrom(view);
     }
 
     public void Fail(QuorumError error, string message)

@@ -12,17 +12,17 @@ internal sealed partial class SnapshotActor
     private const int MaxExports = 16;
 
     /// <summary>The maximum number of exported snapshots on disk or in memory, including superseded ones.</summary>
-    private const int MaxExported = 2;
+    private const int MaxExportedSnapshots = 2;
 
     /// <summary>How often to check whether the disk has room to keep a superseded snapshot that is still being read.</summary>
-    private static readonly TimeSpan RoomPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SpaceCheckPeriod = TimeSpan.FromSeconds(1);
 
     private readonly List<ExportRequest> _waiting = [];
     private readonly List<SnapshotExport> _exports = [];
     private TimeSpan _waitingSince;
     private TimeSpan _nextRoomCheck;
 
-    private int Exported => _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_draft is { Exports.Count: > 0 } ? 1 : 0);
+    private int ExportedSnapshotCount => _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_draft is { Exports.Count: > 0 } ? 1 : 0);
 
     private void OnExport(ExportRequest request)
     {
@@ -34,9 +34,9 @@ internal sealed partial class SnapshotActor
             return;
         }
 
-        if (_waiting.Count == 0 && Exported >= MaxExported)
+        if (_waiting.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
         {
-            request.Failed(QuorumError.Overloaded, $"overloaded: {MaxExported} snapshots of {_node.Name} are being read; retry later");
+            request.Failed(QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {_node.Name} are being read; retry later");
             return;
         }
 
@@ -46,12 +46,12 @@ internal sealed partial class SnapshotActor
         _context.Storage.Tell(SnapshotRequested.Instance);
     }
 
-    private void OnForgotten(ExportRequest request)
+    private void OnExportCancelled(ExportRequest request)
     {
         if (!_waiting.Remove(request)) _draft?.Exports.Remove(request);
     }
 
-    private void HandOut(ExportRequest request, SnapshotFile snapshot)
+    private void BeginExport(ExportRequest request, SnapshotFile snapshot)
     {
         var export = new SnapshotExport(snapshot, _files.Open(snapshot), ended => _context.Snapshots.Tell(new ExportEnded(ended)));
         _exports.Add(export);
@@ -69,12 +69,12 @@ internal sealed partial class SnapshotActor
     {
         // A requested snapshot starts immediately unless no entry has been applied yet.
         if (_waiting.Count > 0 && _draft is null && _context.Now - _waitingSince > Timeout) FailWaiting();
-        if (!AreSupersededRead || _context.Now < _nextRoomCheck) return;
-        _nextRoomCheck = _context.Now + RoomPeriod;
-        var isRoom = true;
-        _disk.Run(() => isRoom = HasRoom(0), () =>
+        if (!HasSupersededExports || _context.Now < _nextRoomCheck) return;
+        _nextRoomCheck = _context.Now + SpaceCheckPeriod;
+        var hasRoom = true;
+        _disk.Run(() => hasRoom = HasRoom(0), () =>
         {
-            if (!isRoom) EndSuperseded();
+            if (!hasRoom) CancelSupersededExports();
         });
     }
 
@@ -86,21 +86,21 @@ internal sealed partial class SnapshotActor
         _waiting.Clear();
     }
 
-    private bool AreSupersededRead => _exports.Exists(IsSuperseded);
+    private bool HasSupersededExports => _exports.Exists(IsSuperseded);
 
     private bool IsSuperseded(SnapshotExport export) => export.Snapshot.Path != _files.Newest?.Path;
 
     /// <summary>Cancels the export of superseded snapshots when the disk is full, to free their space.</summary>
-    private void EndSuperseded()
+    private void CancelSupersededExports()
     {
         foreach (var export in _exports.FindAll(IsSuperseded))
         {
-            if (export.CutOff.IsCancellationRequested) continue;
+            if (export.Aborted.IsCancellationRequested) continue;
             _logger.LogWarning(
                 "{Node} cancels the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
                 + "and a newer one. Free some space, and save the snapshot again.",
                 _node.Name, export.Head.Index);
-            export.End(
+            export.Abort(
                 $"the disk of {_node.Name} has no room for this snapshot and a newer one; free some space, and save the snapshot again");
         }
     }

@@ -7,38 +7,38 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>Hashes the state incrementally and at a limited rate, so that members can compare their states.</content>
 internal sealed partial class SnapshotActor
 {
-    private readonly RateBound _hashing;
-    private Hashing? _hashed;
+    private readonly ByteRateLimiter _hashRate;
+    private HashJob? _hashJob;
 
     private void BeginHashing(HashState work)
     {
-        if (_hashed is { IsBusy: false } former) former.Scan.Dispose();
-        _hashed = new(work, new(work.View, work.Wanted.Revision));
+        if (_hashJob is { IsBusy: false } former) former.Scan.Dispose();
+        _hashJob = new(work, new(work.View, work.Request.Revision));
     }
 
     private void ContinueHashing()
     {
-        if (_hashed is not { IsBusy: false } hashed || !_hashing.IsOpen(_context.Now)) return;
-        hashed.IsBusy = true;
-        var before = hashed.Scan.HashedBytes;
-        _disk.Run(() => hashed.HasMore = hashed.Scan.Advance(PieceBytes), () => OnPieceHashed(hashed, hashed.Scan.HashedBytes - before));
+        if (_hashJob is not { IsBusy: false } job || !_hashRate.HasCapacity(_context.Now)) return;
+        job.IsBusy = true;
+        var before = job.Scan.HashedBytes;
+        _disk.Run(() => job.HasMore = job.Scan.Advance(PieceBytes), () => OnPieceHashed(job, job.Scan.HashedBytes - before));
     }
 
-    private void OnPieceHashed(Hashing hashed, long sizeBytes)
+    private void OnPieceHashed(HashJob job, long sizeBytes)
     {
-        hashed.IsBusy = false;
-        _hashing.Spend(sizeBytes);
-        if (hashed.HasMore && _hashed == hashed) return;
-        if (_hashed == hashed)
+        job.IsBusy = false;
+        _hashRate.Spend(sizeBytes);
+        if (job.HasMore && _hashJob == job) return;
+        if (_hashJob == job)
         {
-            _hashed = null;
-            _context.Node.Tell(new StateHashed(hashed.Work.For, hashed.Work.Wanted.Number, hashed.Scan.Finish()));
+            _hashJob = null;
+            _context.Node.Tell(new StateHashed(job.Work.Requester, job.Work.Request.Number, job.Scan.Finish()));
         }
 
-        hashed.Scan.Dispose();
+        job.Scan.Dispose();
     }
 
-    private sealed class Hashing(HashState work, DigestScan scan)
+    private sealed class HashJob(HashState work, DigestScan scan)
     {
         public HashState Work => work;
 

@@ -8,7 +8,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>The state of a snapshot that a leader sends to this node.</content>
 internal sealed partial class SnapshotActor
 {
-    private sealed class Incoming(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
+    private sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
     {
         public MemberId From { get; set; } = from;
 
@@ -26,22 +26,22 @@ internal sealed partial class SnapshotActor
         public bool IsComplete { get; set; }
 
         /// <summary>The offset of the next expected chunk.</summary>
-        public long Expected { get; set; }
+        public long NextOffset { get; set; }
 
         /// <summary>All bytes before this offset are in the file.</summary>
-        public long Written { get; set; }
+        public long WrittenBytes { get; set; }
 
         public long UnflushedBytes { get; set; }
 
         public TimeSpan LastHeard { get; set; } = now;
 
-        public bool IsFull { get; set; }
+        public bool IsDiskFull { get; set; }
 
         public string? Damage { get; set; }
 
-        public string? Foreign { get; set; }
+        public string? ClusterMismatch { get; set; }
 
-        public SnapshotHead? Head { get; set; }
+        public SnapshotHeader? Head { get; set; }
 
         public IStateRestore? Restore { get; set; }
     }

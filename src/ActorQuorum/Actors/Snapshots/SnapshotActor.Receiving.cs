@@ -17,10 +17,10 @@ internal sealed partial class SnapshotActor
     /// <summary>Longer than the sender's own timeout, so a sender that is silent for this long has abandoned the transfer.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
-    private Incoming? _incoming;
+    private IncomingTransfer? _incoming;
 
     /// <summary>The last transfer whose snapshot was installed here.</summary>
-    private ulong? _placed;
+    private ulong? _installedTransfer;
 
     private void OnOffer(MemberId from, SnapshotOffer offer)
     {
@@ -38,7 +38,7 @@ internal sealed partial class SnapshotActor
             return;
         }
 
-        if (_placed == offer.Transfer)
+        if (_installedTransfer == offer.Transfer)
         {
             // The confirmation was sent but lost. The snapshot need not be sent again.
             Answer(from, offer, offer.SizeBytes, SnapshotReceipt.Arrived, null);
@@ -52,7 +52,7 @@ internal sealed partial class SnapshotActor
         }
 
         if (_incoming is { } former) Abandon(former);
-        var incoming = new Incoming(from, offer, _files.PartOf(offer.Transfer), _context.Now);
+        var incoming = new IncomingTransfer(from, offer, _files.GetPartPath(offer.Transfer), _context.Now);
         _incoming = incoming;
         _disk.Run(() => Open(incoming), () => Flush(incoming), () => OnOpened(incoming));
     }
@@ -68,14 +68,14 @@ internal sealed partial class SnapshotActor
         _disk.Run(incoming.File!.Dispose, static () => { });
         _logger.LogInformation(
             "{Node} is no longer receiving the snapshot from {Member}: {Written} of {Bytes} bytes arrived.",
-            _node.Name, _node.NameOf(incoming.From), incoming.Written, incoming.Offer.SizeBytes);
+            _node.Name, _node.NameOf(incoming.From), incoming.WrittenBytes, incoming.Offer.SizeBytes);
     }
 
     /// <summary>
     /// Runs on the disk thread. Reuses bytes of the same snapshot that arrived earlier, even before a restart. The final checksums detect
     /// any damage.
     /// </summary>
-    private void Open(Incoming incoming)
+    private void Open(IncomingTransfer incoming)
     {
         _files.DeleteParts(except: incoming.Path);
         var file = _files.Files.Open(incoming.Path, create: true);
@@ -91,18 +91,18 @@ internal sealed partial class SnapshotActor
         incoming.HasRoom = HasRoom(incoming.Offer.SizeBytes - file.Length);
     }
 
-    private void OnOpened(Incoming incoming)
+    private void OnOpened(IncomingTransfer incoming)
     {
         if (_incoming != incoming) return;
-        if (!incoming.HasRoom || incoming.IsFull)
+        if (!incoming.HasRoom || incoming.IsDiskFull)
         {
-            Refuse(incoming, SnapshotReceipt.Refused, $"{NoRoom(incoming.Path)}: it has {incoming.Offer.SizeBytes} bytes");
+            Refuse(incoming, SnapshotReceipt.Refused, $"{DescribeDiskFull(incoming.Path)}: it has {incoming.Offer.SizeBytes} bytes");
             return;
         }
 
         incoming.IsOpen = true;
-        incoming.Expected = incoming.Written = incoming.File!.Length;
-        if (incoming.Written == incoming.Offer.SizeBytes) Check(incoming);
+        incoming.NextOffset = incoming.WrittenBytes = incoming.File!.Length;
+        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
         else Answer(incoming, SnapshotReceipt.Wanted);
     }
 
@@ -110,7 +110,7 @@ internal sealed partial class SnapshotActor
     {
         if (_incoming is not { IsOpen: true, IsComplete: false } incoming
             || incoming.Offer.Transfer != chunk.Transfer || incoming.From != from
-            || chunk.Offset != incoming.Expected || chunk.Bytes.IsEmpty || chunk.Bytes.Length > incoming.Offer.SizeBytes - chunk.Offset)
+            || chunk.Offset != incoming.NextOffset || chunk.Bytes.IsEmpty || chunk.Bytes.Length > incoming.Offer.SizeBytes - chunk.Offset)
         {
             // An earlier chunk was lost, or this one is a duplicate. The next offer resynchronizes the transfer.
             return;
@@ -118,19 +118,19 @@ internal sealed partial class SnapshotActor
 
         incoming.LastHeard = _context.Now;
 
-        if (chunk.Crc != SnapshotChunks.CrcOf(chunk.Offset, chunk.Bytes.Span))
+        if (chunk.Crc != SnapshotChunks.ComputeCrc(chunk.Offset, chunk.Bytes.Span))
         {
             Answer(incoming, SnapshotReceipt.Damaged, $"the checksum of the bytes at {chunk.Offset} does not match");
             return;
         }
 
-        incoming.Expected += chunk.Bytes.Length;
+        incoming.NextOffset += chunk.Bytes.Length;
         _disk.Run(() => Append(incoming, chunk.Bytes.Span), () => Flush(incoming), () => OnAppended(incoming, chunk));
     }
 
-    private void Append(Incoming incoming, ReadOnlySpan<byte> bytes)
+    private void Append(IncomingTransfer incoming, ReadOnlySpan<byte> bytes)
     {
-        if (incoming.IsFull) return;
+        if (incoming.IsDiskFull) return;
         try
         {
             if (!HasRoom(bytes.Length)) throw new DiskFullException(incoming.Path);
@@ -139,13 +139,13 @@ internal sealed partial class SnapshotActor
         }
         catch (DiskFullException)
         {
-            incoming.IsFull = true;
+            incoming.IsDiskFull = true;
         }
     }
 
-    private void Flush(Incoming incoming)
+    private void Flush(IncomingTransfer incoming)
     {
-        if (incoming.IsFull || (incoming.UnflushedBytes < FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes)) return;
+        if (incoming.IsDiskFull || (incoming.UnflushedBytes < FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes)) return;
         try
         {
             incoming.File!.Flush();
@@ -153,7 +153,7 @@ internal sealed partial class SnapshotActor
         }
         catch (DiskFullException)
         {
-            incoming.IsFull = true;
+            incoming.IsDiskFull = true;
         }
         catch (IOException)
         {
@@ -164,21 +164,21 @@ internal sealed partial class SnapshotActor
         }
     }
 
-    private void OnAppended(Incoming incoming, SnapshotChunk chunk)
+    private void OnAppended(IncomingTransfer incoming, SnapshotChunk chunk)
     {
         if (_incoming != incoming) return;
-        if (incoming.IsFull)
+        if (incoming.IsDiskFull)
         {
-            Refuse(incoming, SnapshotReceipt.Refused, NoRoom(incoming.Path));
+            Refuse(incoming, SnapshotReceipt.Refused, DescribeDiskFull(incoming.Path));
             return;
         }
 
-        incoming.Written = chunk.Offset + chunk.Bytes.Length;
-        if (incoming.Written == incoming.Offer.SizeBytes) Check(incoming);
+        incoming.WrittenBytes = chunk.Offset + chunk.Bytes.Length;
+        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
         else Answer(incoming, SnapshotReceipt.Wanted);
     }
 
-    private void Check(Incoming incoming)
+    private void Check(IncomingTransfer incoming)
     {
         incoming.IsComplete = true;
         incoming.File!.Dispose();
@@ -186,24 +186,24 @@ internal sealed partial class SnapshotActor
     }
 
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
-    private void Read(Incoming incoming)
+    private void Read(IncomingTransfer incoming)
     {
         try
         {
             using var reader = new SnapshotReader(_files.Files.Open(incoming.Path, create: false), incoming.Path, withHash: true);
-            if (reader.Head.ClusterId != _files.ClusterId)
+            if (reader.Header.ClusterId != _files.ClusterId)
             {
-                incoming.Foreign =
-                    $"it belongs to cluster {reader.Head.ClusterId:x16}, but this node belongs to cluster {_files.ClusterId:x16}";
+                incoming.ClusterMismatch =
+                    $"it belongs to cluster {reader.Header.ClusterId:x16}, but this node belongs to cluster {_files.ClusterId:x16}";
                 return;
             }
 
-            if (reader.Head.Metadata.Index != incoming.Offer.Index || reader.Head.Metadata.Term != incoming.Offer.EntryTerm)
-                throw reader.Damaged($"it ends at entry {reader.Head.Metadata.Index}, but was offered with entry {incoming.Offer.Index}");
+            if (reader.Header.Metadata.Index != incoming.Offer.Index || reader.Header.Metadata.Term != incoming.Offer.EntryTerm)
+                throw reader.Damaged($"it ends at entry {reader.Header.Metadata.Index}, but was offered with entry {incoming.Offer.Index}");
             var restore = _node.Machine.BeginRestore();
             restore.Read(reader);
             reader.Finish();
-            (incoming.Head, incoming.Restore) = (reader.Head, restore);
+            (incoming.Head, incoming.Restore) = (reader.Header, restore);
         }
         catch (Exception damage) when (damage is SnapshotDamagedException or NewerFormatException)
         {
@@ -211,9 +211,9 @@ internal sealed partial class SnapshotActor
         }
     }
 
-    private void OnChecked(Incoming incoming)
+    private void OnChecked(IncomingTransfer incoming)
     {
-        if (incoming.Foreign is { } foreign)
+        if (incoming.ClusterMismatch is { } foreign)
         {
             Refuse(incoming, SnapshotReceipt.Refused, foreign);
         }
@@ -228,7 +228,7 @@ internal sealed partial class SnapshotActor
         }
     }
 
-    private void OnJudged(SnapshotMetadata? install)
+    private void OnSnapshotDecided(SnapshotMetadata? install)
     {
         if (_incoming is not { Restore: { } restore } incoming) return;
         if (install is null || !install.Equals(incoming.Head!.Metadata))
@@ -238,10 +238,10 @@ internal sealed partial class SnapshotActor
         }
 
         // Once renamed, the snapshot takes effect even if the node crashes: recovery continues the log from the snapshot.
-        _disk.Run(() => _files.Place(incoming.Head, incoming.Path, incoming.Offer.SizeBytes), () =>
+        _disk.Run(() => _files.Commit(incoming.Head, incoming.Path, incoming.Offer.SizeBytes), () =>
         {
             _incoming = null;
-            _placed = incoming.Offer.Transfer;
+            _installedTransfer = incoming.Offer.Transfer;
             _logger.LogInformation(
                 "{Node} installs a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
                 _node.Name, _node.NameOf(incoming.From), incoming.Head.Metadata.Index, incoming.Offer.SizeBytes);
@@ -250,7 +250,7 @@ internal sealed partial class SnapshotActor
         });
     }
 
-    private void Refuse(Incoming incoming, SnapshotReceipt receipt, string why)
+    private void Refuse(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
         _logger.LogWarning(
             "{Node} refuses the snapshot from {Member}. Nothing was changed. {Reason}", _node.Name, _node.NameOf(incoming.From), why);
@@ -258,7 +258,7 @@ internal sealed partial class SnapshotActor
         Abandon(incoming);
     }
 
-    private void Abandon(Incoming incoming)
+    private void Abandon(IncomingTransfer incoming)
     {
         _incoming = null;
         _disk.Run(
@@ -270,8 +270,8 @@ internal sealed partial class SnapshotActor
             static () => { });
     }
 
-    private void Answer(Incoming incoming, SnapshotReceipt receipt, string? why = null) =>
-        Answer(incoming.From, incoming.Offer, incoming.Written, receipt, why);
+    private void Answer(IncomingTransfer incoming, SnapshotReceipt receipt, string? why = null) =>
+        Answer(incoming.From, incoming.Offer, incoming.WrittenBytes, receipt, why);
 
     private void Answer(MemberId to, SnapshotOffer offer, long offset, SnapshotReceipt receipt, string? why) =>
         _peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));

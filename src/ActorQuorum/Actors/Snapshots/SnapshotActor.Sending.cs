@@ -23,7 +23,7 @@ internal sealed partial class SnapshotActor
     private const int WindowBytes = 256 << 10;
 
     /// <summary>How many times the follower can report damaged or lost bytes before the leader gives up.</summary>
-    private const int MaxDamages = 4;
+    private const int MaxRetries = 4;
 
     /// <summary>The minimum rate at which a follower is expected to verify a received snapshot.</summary>
     private const double MinReadBytesPerSecond = 1 << 20;
@@ -32,16 +32,16 @@ internal sealed partial class SnapshotActor
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProgressTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly RateBound _sending;
+    private readonly ByteRateLimiter _sendRate;
     private readonly SortedDictionary<MemberId, Transfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
     /// <summary>The core requests one transfer per follower. It asks again only after learning the outcome, or in a new term.</summary>
-    private void OnWanted(SendSnapshot wanted)
+    private void OnSendSnapshot(SendSnapshot request)
     {
-        if (_transfers.TryGetValue(wanted.To, out var former)) End(former);
-        if (wanted.OutgrewRetention) WarnOutgrown(wanted.To);
-        _queued[wanted.To] = wanted;
+        if (_transfers.TryGetValue(request.To, out var former)) End(former);
+        if (request.OutgrewRetention) WarnOutgrown(request.To);
+        _queued[request.To] = request;
         BeginQueued();
     }
 
@@ -67,18 +67,18 @@ internal sealed partial class SnapshotActor
     private void BeginQueued()
     {
         var isMissing = false;
-        foreach (var wanted in _queued.Values.ToArray())
+        foreach (var request in _queued.Values.ToArray())
         {
             if (_transfers.Count == MaxTransfers) return;
-            if (_files.Newest is { } newest && newest.Head.Index >= wanted.MinIndex)
+            if (_files.Newest is { } newest && newest.Header.Index >= request.MinIndex)
             {
-                _queued.Remove(wanted.To);
-                Begin(wanted.To, wanted.Term, newest);
+                _queued.Remove(request.To);
+                Begin(request.To, request.Term, newest);
             }
             else
             {
                 // Either there is no snapshot yet, or this node has no disk and only holds an outdated one that is still being read.
-                isMissing |= _draft is null || _draft.Head.Index < wanted.MinIndex;
+                isMissing |= _draft is null || _draft.Head.Index < request.MinIndex;
             }
         }
 
@@ -91,12 +91,12 @@ internal sealed partial class SnapshotActor
         _transfers[to] = transfer;
         _logger.LogInformation(
             "{Node} sends {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
-            _node.Name, _node.NameOf(to), snapshot.Head.Metadata.Index, snapshot.SizeBytes);
-        _disk.Run(() => transfer.Id = IdOf(transfer.File), () => transfer.IsReady = true);
+            _node.Name, _node.NameOf(to), snapshot.Header.Metadata.Index, snapshot.SizeBytes);
+        _disk.Run(() => transfer.Id = ReadTransferId(transfer.File), () => transfer.IsReady = true);
     }
 
     /// <summary>Returns the first bytes of the hash at the end of the file.</summary>
-    private static ulong IdOf(IFile file)
+    private static ulong ReadTransferId(IFile file)
     {
         Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
         file.Read(file.Length - hash.Length, hash);
@@ -111,7 +111,7 @@ internal sealed partial class SnapshotActor
         {
             if (now - transfer.LastHeard > Timeout)
                 Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
-            else if (now - transfer.LastProgress > ProgressTimeoutOf(transfer))
+            else if (now - transfer.LastProgress > GetProgressTimeout(transfer))
                 Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
             else if (transfer.IsReady)
                 Continue(transfer, now);
@@ -122,7 +122,7 @@ internal sealed partial class SnapshotActor
     /// How long a transfer may stall. There is a limit because other followers may be queued. A follower that has received all
     /// bytes gets extra time to verify the snapshot.
     /// </summary>
-    private static TimeSpan ProgressTimeoutOf(Transfer transfer) => transfer.Acknowledged < transfer.SizeBytes
+    private static TimeSpan GetProgressTimeout(Transfer transfer) => transfer.Acknowledged < transfer.SizeBytes
         ? ProgressTimeout
         : ProgressTimeout + TimeSpan.FromSeconds(transfer.SizeBytes / MinReadBytesPerSecond);
 
@@ -138,9 +138,9 @@ internal sealed partial class SnapshotActor
             return;
         }
 
-        var underWay = transfer.Next - transfer.Acknowledged;
-        var hasRoom = transfer.Next < transfer.SizeBytes && (underWay == 0 || underWay + _options.ChunkSizeBytes <= WindowBytes);
-        if (transfer.IsReading || !hasRoom || !_sending.IsOpen(now)) return;
+        var inFlightBytes = transfer.Next - transfer.Acknowledged;
+        var hasRoom = transfer.Next < transfer.SizeBytes && (inFlightBytes == 0 || inFlightBytes + _options.ChunkSizeBytes <= WindowBytes);
+        if (transfer.IsReading || !hasRoom || !_sendRate.HasCapacity(now)) return;
         transfer.IsReading = true;
         var (offset, chunk) = (transfer.Next, new byte[Math.Min(_options.ChunkSizeBytes, transfer.SizeBytes - transfer.Next)]);
         _disk.Run(() => transfer.File.Read(offset, chunk), () => OnRead(transfer, offset, chunk));
@@ -149,7 +149,7 @@ internal sealed partial class SnapshotActor
     private void Offer(Transfer transfer, TimeSpan now)
     {
         if (now < transfer.NextOffer) return;
-        var metadata = transfer.Snapshot.Head.Metadata;
+        var metadata = transfer.Snapshot.Header.Metadata;
 
         // This fails until the connection is established, so each tick tries again.
         if (_peers.Send(transfer.To, new SnapshotOffer(transfer.Id, transfer.Term, metadata.Index, metadata.Term, transfer.SizeBytes)))
@@ -162,13 +162,13 @@ internal sealed partial class SnapshotActor
 
         // The transfer may have ended or restarted in the meantime.
         if (!IsCurrent(transfer) || transfer.Next != offset) return;
-        if (!_peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.CrcOf(offset, chunk), chunk)))
+        if (!_peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
         {
             transfer.IsAnswered = false;
             return;
         }
 
-        _sending.Spend(chunk.Length);
+        _sendRate.Spend(chunk.Length);
         transfer.Next += chunk.Length;
     }
 
@@ -183,8 +183,8 @@ internal sealed partial class SnapshotActor
         {
             case SnapshotReceipt.Wanted: Advance(transfer, progress.Offset); break;
             case SnapshotReceipt.Damaged: OnDamaged(transfer, progress); break;
-            case SnapshotReceipt.Arrived: OnArrivedThere(transfer); break;
-            case SnapshotReceipt.Refused: Fail(transfer, Shown(progress)); break;
+            case SnapshotReceipt.Arrived: OnDelivered(transfer); break;
+            case SnapshotReceipt.Refused: Fail(transfer, GetSanitizedDetail(progress)); break;
             default: throw new InvalidOperationException($"unknown receipt {progress.Receipt}");
         }
     }
@@ -202,7 +202,7 @@ internal sealed partial class SnapshotActor
         if (offset < transfer.Acknowledged)
         {
             transfer.LastProgress = _context.Now;
-            if (++transfer.Losses > MaxDamages)
+            if (++transfer.Losses > MaxRetries)
             {
                 Fail(transfer, $"it lost received bytes {transfer.Losses} times");
                 return;
@@ -218,16 +218,16 @@ internal sealed partial class SnapshotActor
     {
         _logger.LogWarning(
             "A snapshot for {Member} was damaged in transit ({Reason}). It is sent again from byte {Offset}.",
-            _node.NameOf(transfer.To), Shown(progress), progress.Offset);
+            _node.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
         if (IsDamagedOnDisk(transfer, progress))
         {
             DiscardSnapshot(transfer);
             return;
         }
 
-        if (++transfer.Damages > MaxDamages)
+        if (++transfer.DamageReports > MaxRetries)
         {
-            Fail(transfer, $"it was damaged {transfer.Damages} times");
+            Fail(transfer, $"it was damaged {transfer.DamageReports} times");
             return;
         }
 
@@ -245,21 +245,21 @@ internal sealed partial class SnapshotActor
     {
         _logger.LogError(
             "The snapshot of {Node} up to entry {Index} is damaged on disk. The node takes a new one. Check {Path} and the disk.",
-            _node.Name, transfer.Snapshot.Head.Index, transfer.Snapshot.Path);
+            _node.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
         _files.Discard(transfer.Snapshot);
         Fail(transfer, "it is damaged on this node's disk");
     }
 
     /// <summary>Returns the follower's error text in a form that cannot forge log lines.</summary>
-    private static string Shown(SnapshotProgress progress) =>
-        progress.Detail is { Length: > 0 } detail ? PeerGate.Shown(detail) : "it gave no reason";
+    private static string GetSanitizedDetail(SnapshotProgress progress) =>
+        progress.Detail is { Length: > 0 } detail ? PeerGate.Sanitize(detail) : "it gave no reason";
 
-    private void OnArrivedThere(Transfer transfer)
+    private void OnDelivered(Transfer transfer)
     {
         End(transfer);
         _logger.LogInformation(
-            "{Member} has the snapshot up to entry {Index}.", _node.NameOf(transfer.To), transfer.Snapshot.Head.Metadata.Index);
-        _context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Head.Metadata));
+            "{Member} has the snapshot up to entry {Index}.", _node.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
+        _context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
     }
 
     private void Fail(Transfer transfer, string why)

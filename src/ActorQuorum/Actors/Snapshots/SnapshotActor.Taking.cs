@@ -21,20 +21,20 @@ internal sealed partial class SnapshotActor
     /// </summary>
     private const int FlushBytes = 4 << 20;
 
-    private readonly RateBound _writing;
+    private readonly ByteRateLimiter _writeRate;
     private SnapshotDraft? _draft;
 
     private void BeginDraft(IStateCapture capture, SnapshotMetadata metadata)
     {
         Core.Invariant.Check(_draft is null, "a second snapshot was started before the first was complete");
-        var head = new SnapshotHead(_files.ClusterId, 0, metadata, _node.Clock.GetUtcNow());
+        var head = new SnapshotHeader(_files.ClusterId, 0, metadata, _node.Clock.GetUtcNow());
         _draft = new(capture, head, [.. _waiting], _context.Now);
         _waiting.Clear();
     }
 
     private void ContinueWriting()
     {
-        if (_draft is not { IsBusy: false } draft || !_writing.IsOpen(_context.Now)) return;
+        if (_draft is not { IsBusy: false } draft || !_writeRate.HasCapacity(_context.Now)) return;
         draft.IsBusy = true;
         _disk.Run(
             () => RunGuarded(draft, () => WritePiece(draft)),
@@ -45,24 +45,24 @@ internal sealed partial class SnapshotActor
     /// <summary>Runs on the disk thread. A full disk does not stop the node, because it can continue without this snapshot.</summary>
     private static void RunGuarded(SnapshotDraft draft, Action work)
     {
-        if (draft.IsFull) return;
+        if (draft.IsDiskFull) return;
         try
         {
             work();
         }
         catch (DiskFullException)
         {
-            draft.IsFull = true;
+            draft.IsDiskFull = true;
         }
     }
 
     private void WritePiece(SnapshotDraft draft)
     {
         // A snapshot may use half of the reserve, because it allows the log to be trimmed afterwards.
-        if (!LeavesFree(PieceBytes, _node.ReserveBytes / 2)) throw new DiskFullException(_files.AsideOf(draft.Head.Metadata.Index));
+        if (!LeavesFree(PieceBytes, _node.ReserveBytes / 2)) throw new DiskFullException(_files.GetTempPath(draft.Head.Metadata.Index));
         draft.Writer ??= _files.Begin(draft.Head);
         var before = draft.Writer.FileBytes;
-        draft.HasMore = draft.Capture.WriteSome(draft.Writer, PieceBytes);
+        draft.HasMore = draft.Capture.WriteNext(draft.Writer, PieceBytes);
         if (!draft.HasMore) draft.Writer.Complete();
         draft.PieceBytes = draft.Writer.FileBytes - before;
         draft.UnflushedBytes += draft.PieceBytes;
@@ -78,8 +78,8 @@ internal sealed partial class SnapshotActor
     private void OnPieceWritten(SnapshotDraft draft)
     {
         draft.IsBusy = false;
-        _writing.Spend(draft.PieceBytes);
-        if (draft.IsFull) GiveUp(draft);
+        _writeRate.Spend(draft.PieceBytes);
+        if (draft.IsDiskFull) AbandonDraft(draft);
         else if (!draft.HasMore) Place(draft);
     }
 
@@ -90,37 +90,37 @@ internal sealed partial class SnapshotActor
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
         _disk.Run(
-            () => draft.Placed = _files.Place(draft.Head, _files.AsideOf(draft.Head.Metadata.Index), sizeBytes),
+            () => draft.Placed = _files.Commit(draft.Head, _files.GetTempPath(draft.Head.Metadata.Index), sizeBytes),
             () => OnPlaced(draft, sizeBytes));
     }
 
     private void OnPlaced(SnapshotDraft draft, long sizeBytes)
     {
         EndDraft();
-        var took = _context.Now - draft.Began;
+        var elapsed = _context.Now - draft.StartedAt;
         _logger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
-            _node.Name, draft.Head.Metadata.Index, sizeBytes, took.TotalSeconds);
-        if (_isKept) _context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
-        _context.Storage.Tell(new SnapshotEnded(took));
-        foreach (var request in draft.Exports) HandOut(request, draft.Placed!);
+            _node.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
+        if (_isPersistent) _context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
+        _context.Storage.Tell(new SnapshotEnded(elapsed));
+        foreach (var request in draft.Exports) BeginExport(request, draft.Placed!);
         BeginQueued();
         if (_incoming is null) _disk.Run(() => _files.DeleteParts(except: null), static () => { });
         CleanUp();
     }
 
-    private void GiveUp(SnapshotDraft draft)
+    private void AbandonDraft(SnapshotDraft draft)
     {
-        var why = NoRoom(_files.AsideOf(draft.Head.Metadata.Index));
+        var why = DescribeDiskFull(_files.GetTempPath(draft.Head.Metadata.Index));
         EndDraft();
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
-        _disk.Run(() => _files.Files.Delete(_files.AsideOf(draft.Head.Metadata.Index)), static () => { });
+        _disk.Run(() => _files.Files.Delete(_files.GetTempPath(draft.Head.Metadata.Index)), static () => { });
         _logger.LogWarning(
             "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log grows.", _node.Name, why);
-        _context.Storage.Tell(new SnapshotEnded(_context.Now - draft.Began));
+        _context.Storage.Tell(new SnapshotEnded(_context.Now - draft.StartedAt));
         foreach (var request in draft.Exports) request.Failed(QuorumError.NoSpace, why);
-        EndSuperseded();
+        CancelSupersededExports();
         foreach (var to in _queued.Keys) _context.Election.Tell(new SnapshotFailed(to));
         _queued.Clear();
     }
@@ -131,21 +131,21 @@ internal sealed partial class SnapshotActor
         _waitingSince = _context.Now;
     }
 
-    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHead head, List<ExportRequest> exports, TimeSpan began)
+    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader head, List<ExportRequest> exports, TimeSpan startedAt)
     {
         public IStateCapture Capture { get; } = capture;
 
-        public SnapshotHead Head { get; } = head;
+        public SnapshotHeader Head { get; } = head;
 
         public List<ExportRequest> Exports { get; } = exports;
 
-        public TimeSpan Began { get; } = began;
+        public TimeSpan StartedAt { get; } = startedAt;
 
         public SnapshotWriter? Writer { get; set; }
 
         public SnapshotFile? Placed { get; set; }
 
-        public bool IsFull { get; set; }
+        public bool IsDiskFull { get; set; }
 
         public bool IsBusy { get; set; }
 

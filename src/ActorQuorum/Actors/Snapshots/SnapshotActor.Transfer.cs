@@ -32,7 +32,7 @@ internal sealed partial class SnapshotActor
 
         public long Next { get; set; }
 
-        public int Damages { get; set; }
+        public int DamageReports { get; set; }
 
         /// <summary>How many times the follower rejected the complete snapshot as damaged.</summary>
         public int DamagedTransfers { get; set; }
@@ -54,10 +54,10 @@ internal sealed partial class SnapshotActor
 /// <summary>Computes a checksum over a chunk's offset and bytes.</summary>
 internal static class SnapshotChunks
 {
-    public static uint CrcOf(long offset, ReadOnlySpan<byte> bytes)
+    public static uint ComputeCrc(long offset, ReadOnlySpan<byte> bytes)
     {
-        Span<byte> place = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(place, offset);
-        return Crc32C.Append(Crc32C.Append(0, place), bytes);
+        Span<byte> offsetBytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(offsetBytes, offset);
+        return Crc32C.Append(Crc32C.Append(0, offsetBytes), bytes);
     }
 }

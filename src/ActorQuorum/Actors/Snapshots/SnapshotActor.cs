@@ -21,26 +21,26 @@ internal sealed partial class SnapshotActor : TurnActor
     private readonly IPeers _peers;
     private readonly SnapshotOptions _options;
     private readonly SnapshotContext _node;
-    private readonly bool _isKept;
+    private readonly bool _isPersistent;
     private readonly ILogger _logger;
 
     public SnapshotActor(
         SnapshotFiles? files, IDiskThread disk, NodeContext context, IPeers peers, SnapshotOptions options,
-        SnapshotContext around, ILogger logger, int turnLimit)
+        SnapshotContext node, ILogger logger, int turnLimit)
         : base(context.Environment, turnLimit)
     {
         // A node without a disk keeps no snapshots. It creates each one on demand.
-        _isKept = files is not null;
-        _files = files ?? new SnapshotFiles(new MemoryFiles(), "snapshots", around.ClusterId);
+        _isPersistent = files is not null;
+        _files = files ?? new SnapshotFiles(new MemoryFiles(), "snapshots", node.ClusterId);
         _context = context;
         _disk = new(disk, context);
         _peers = peers;
         _options = options;
-        _node = around;
+        _node = node;
         _logger = logger;
-        _writing = new(options.RateBytes);
-        _sending = new(options.RateBytes);
-        _hashing = new(options.RateBytes);
+        _writeRate = new(options.RateBytes);
+        _sendRate = new(options.RateBytes);
+        _hashRate = new(options.RateBytes);
     }
 
     protected override void Handle(object message)
@@ -48,18 +48,18 @@ internal sealed partial class SnapshotActor : TurnActor
         switch (message)
         {
             case TakeSnapshot(var capture, var metadata): BeginDraft(capture, metadata); break;
-            case SendSnapshot wanted: OnWanted(wanted); break;
+            case SendSnapshot request: OnSendSnapshot(request); break;
             case WithdrawSnapshot(var to): OnWithdrawn(to); break;
             case FromPeer(var from, SnapshotOffer offer): OnOffer(from, offer); break;
             case FromPeer(var from, SnapshotChunk chunk): OnChunk(from, chunk); break;
             case FromPeer(var from, SnapshotProgress progress): OnProgress(from, progress); break;
-            case SnapshotDecided(var install): OnJudged(install); break;
+            case SnapshotDecided(var install): OnSnapshotDecided(install); break;
             case TrimLog(var trim): _disk.Run(trim, static () => { }); break;
             case ExportSnapshot(var request): OnExport(request); break;
-            case ForgetExport(var request): OnForgotten(request); break;
+            case CancelExport(var request): OnExportCancelled(request); break;
             case ExportEnded(var export): OnExportEnded(export); break;
             case HashState work: BeginHashing(work); break;
-            case SnapshotDiskDone: _disk.Done(); break;
+            case SnapshotDiskDone: _disk.OnJobCompleted(); break;
             case SnapshotTick: break;
             default: Unhandled(message); break;
         }
@@ -73,7 +73,7 @@ internal sealed partial class SnapshotActor : TurnActor
         WatchIncoming();
         WatchExports();
         _context.AreSnapshotsBusy = _draft is not null || _transfers.Count > 0 || _queued.Count > 0
-            || _incoming is not null || _hashed is not null || _waiting.Count > 0 || _exports.Count > 0;
+            || _incoming is not null || _hashJob is not null || _waiting.Count > 0 || _exports.Count > 0;
     }
 
     /// <summary>
@@ -81,15 +81,15 @@ internal sealed partial class SnapshotActor : TurnActor
     /// </summary>
     private bool HasRoom(long bytes) => LeavesFree(bytes, _node.ReserveBytes);
 
-    private bool LeavesFree(long bytes, long reserveBytes) => _files.Files.FreeBytes(_files.Directory) - bytes >= reserveBytes;
+    private bool LeavesFree(long bytes, long reserveBytes) => _files.Files.GetFreeBytes(_files.Directory) - bytes >= reserveBytes;
 
-    private string NoRoom(string path) =>
+    private string DescribeDiskFull(string path) =>
         $"the disk has no room for {path}, because {_node.ReserveBytes} bytes are reserved for the log; free some space";
 
     /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
     private void CleanUp()
     {
-        if (!_isKept && _transfers.Count == 0 && _queued.Count == 0 && _waiting.Count == 0) _files.DeleteNewest();
+        if (!_isPersistent && _transfers.Count == 0 && _queued.Count == 0 && _waiting.Count == 0) _files.DeleteNewest();
         _disk.Run(_files.DeleteOlder, static () => { });
     }
 }

@@ -17,20 +17,20 @@ internal sealed class SnapshotDiskQueue(IDiskThread disk, NodeContext context)
     public void Run(Action write, Action flush, Action then)
     {
         _waiting.Enqueue((write, flush, then));
-        Next();
+        StartNext();
     }
 
     public void Run(Action work, Action then) => Run(work, static () => { }, then);
 
-    public void Done()
+    public void OnJobCompleted()
     {
         var then = _then;
         _then = null;
         then?.Invoke();
-        Next();
+        StartNext();
     }
 
-    private void Next()
+    private void StartNext()
     {
         if (_then is not null || !_waiting.TryDequeue(out var job)) return;
         _then = job.Then;

@@ -14,47 +14,47 @@ internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumE
 }
 
 /// <summary>A snapshot for export. Any thread can read it until it is disposed. Its file is kept until then.</summary>
-internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> ended) : IDisposable
+internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> onDisposed) : IDisposable
 {
-    private readonly CancellationTokenSource _cutOff = new();
+    private readonly CancellationTokenSource _aborted = new();
     private volatile string? _reason;
-    private int _isEnded;
+    private int _isDisposed;
 
     public SnapshotFile Snapshot => snapshot;
 
-    public SnapshotHead Head => snapshot.Head;
+    public SnapshotHeader Head => snapshot.Header;
 
     public long SizeBytes => snapshot.SizeBytes;
 
     /// <summary>Cancelled when the node has to reclaim the file's disk space. The reader must then dispose this object.</summary>
-    public CancellationToken CutOff => _cutOff.Token;
+    public CancellationToken Aborted => _aborted.Token;
 
     /// <summary>Reads at an offset. Returns fewer bytes than requested only at the end.</summary>
     /// <exception cref="QuorumException">The export was aborted to reclaim disk space.</exception>
-    public int Read(long offset, Span<byte> into)
+    public int Read(long offset, Span<byte> buffer)
     {
-        ThrowIfCutOff();
-        return file.Read(offset, into);
+        ThrowIfAborted();
+        return file.Read(offset, buffer);
     }
 
-    public void ThrowIfCutOff()
+    public void ThrowIfAborted()
     {
         if (_reason is { } reason) throw new QuorumException(QuorumError.NoSpace, reason);
     }
 
     /// <summary>Notifies readers that the file is about to be deleted.</summary>
-    public void End(string reason)
+    public void Abort(string reason)
     {
         _reason = reason;
 
         // The readers' continuations must not run on this thread.
-        _ = _cutOff.CancelAsync();
+        _ = _aborted.CancelAsync();
     }
 
     public void Dispose()
     {
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0) return;
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         file.Dispose();
-        ended(this);
+        onDisposed(this);
     }
 }

@@ -28,13 +28,13 @@ internal sealed record TrimLog(Action Trim) : SnapshotWork;
 
 internal sealed record ExportSnapshot(ExportRequest Request) : SnapshotWork;
 
-internal sealed record ForgetExport(ExportRequest Request) : SnapshotWork;
+internal sealed record CancelExport(ExportRequest Request) : SnapshotWork;
 
 /// <summary>A caller has finished reading a snapshot, or stopped early.</summary>
 internal sealed record ExportEnded(SnapshotExport Export) : SnapshotWork;
 
 /// <summary>Hashes this node's state for the leader's corruption check.</summary>
-internal sealed record HashState(KeyValueView View, DigestRequest Wanted, MemberId For) : SnapshotWork;
+internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester) : SnapshotWork;
 
 internal sealed record SnapshotDiskDone : SnapshotWork
 {

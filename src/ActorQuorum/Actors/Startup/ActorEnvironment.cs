@@ -16,12 +16,12 @@ internal sealed record ActorEnvironment(ActorSystem System, TimeProvider Time, N
     public Func<int, int>? LimitTurn { get; init; }
 
     /// <summary>Maps an actor's name to its dispatcher. If null, all actors use the default dispatcher.</summary>
-    public Func<string, string>? DispatcherOf { get; init; }
+    public Func<string, string>? GetDispatcher { get; init; }
 
     public IActorRef Start(string name, Func<ActorBase> create)
     {
         var props = Props.CreateBy(new Producer(create, Lifetime));
-        return System.ActorOf(DispatcherOf is { } dispatcherOf ? props.WithDispatcher(dispatcherOf(name)) : props, name);
+        return System.ActorOf(GetDispatcher is { } getDispatcher ? props.WithDispatcher(getDispatcher(name)) : props, name);
     }
 
     private sealed class Producer(Func<ActorBase> create, NodeLifetime lifetime) : IIndirectActorProducer

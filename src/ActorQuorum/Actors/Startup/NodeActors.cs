@@ -62,14 +62,14 @@ internal sealed class NodeActors
         var tally = setup.Tally;
         foreach (var peer in setup.Members.Where(member => member.Id != setup.Self.Id)) tally.AddPeer(peer.Id, peer.Name);
         var view = new NodeView(setup.ClusterId, setup.Self, setup.Members, tally);
-        if (setup.RoleChanged is { } hear) view.RoleChanged += hear;
+        if (setup.RoleChanged is { } handler) view.RoleChanged += handler;
         tally.AppliedIndex = setup.Durable.Snapshot.Index;
         (tally.Revision, tally.CompactedRevision) = (setup.Machine.Revision, setup.Machine.Compacted);
         (tally.StateSizeBytes, tally.StateQuotaBytes) = (setup.Machine.SizeBytes, setup.QuotaBytes);
-        if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.Hear(view.RoleAt(change));
+        if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(view.RoleAt(change));
         var core = new RaftCore(setup.ToRaftOptions(), setup.Durable, context.Now);
-        view.Core = CoreStatus.Of(core);
-        var pending = PendingRequestsOf(setup);
+        view.Core = CoreStatus.From(core);
+        var pending = CreatePendingRequests(setup);
         StartActors(environment, setup, context, view, core, pending);
 
         // No actor sends anything before the first tick. By then, all actors know each other.
@@ -109,7 +109,7 @@ internal sealed class NodeActors
         context.Clock = environment.Start("clock", () => new ClockActor(context));
     }
 
-    private static PendingRequests PendingRequestsOf(NodeSetup setup)
+    private static PendingRequests CreatePendingRequests(NodeSetup setup)
     {
         var (limits, members) = (setup.Limits, setup.Members.Count);
         return new((long)limits.PendingRequests * members, limits.PendingSizeBytes * members, setup.Seed);
@@ -119,9 +119,9 @@ internal sealed class NodeActors
         setup.Machine.Processors, setup.Election.Timeout, (to, number) => setup.Peers.Send(to, new ProcessorsRequest(number)),
         (long)(setup.Seed >> UnusedNumberBits), new(setup.Logger, setup.Self.Name, view.NameOf));
 
-    public void Take(Request request) => _context.Node.Tell(new ClientRequest(request));
+    public void Submit(Request request) => _context.Node.Tell(new ClientRequest(request));
 
-    public void Forget(Request request) => _context.Node.Tell(new RequestCancelled(request));
+    public void Cancel(Request request) => _context.Node.Tell(new RequestCancelled(request));
 
     /// <summary>Collects debug information. The callback runs on the StorageActor's turn, unless the node stops first.</summary>
     public void Inspect(Action<NodeInspection> answer) => new Inspection(_context, View, _peers, answer).Begin();
@@ -140,7 +140,7 @@ internal sealed class NodeActors
     /// <summary>Takes a fresh snapshot for export.</summary>
     public void Export(ExportRequest request) => _context.Snapshots.Tell(new ExportSnapshot(request));
 
-    public void Forget(ExportRequest request) => _context.Snapshots.Tell(new ForgetExport(request));
+    public void Cancel(ExportRequest request) => _context.Snapshots.Tell(new CancelExport(request));
 
     /// <summary>Writes the pending batch and closes the log cleanly.</summary>
     public void StopStorage(Action stopped) => _context.Storage.Tell(new StopStorage(stopped));

@@ -4,13 +4,13 @@ namespace ActorQuorum.Actors.Startup;
 internal sealed class NodeLifetime
 {
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile bool _isOver;
+    private volatile bool _hasEnded;
 
     /// <summary>Completes when the node has stopped. Faults if the node failed.</summary>
     public Task Completion => _completion.Task;
 
     /// <summary>Whether the actors no longer handle messages.</summary>
-    public bool IsOver => _isOver;
+    public bool HasEnded => _hasEnded;
 
     public Exception? Failure { get; private set; }
 
@@ -18,21 +18,21 @@ internal sealed class NodeLifetime
     public void Fail(Exception cause)
     {
         Failure ??= cause;
-        _isOver = true;
+        _hasEnded = true;
         _completion.TrySetException(cause);
     }
 
     /// <summary>Stops all actors normally.</summary>
     public void End()
     {
-        _isOver = true;
+        _hasEnded = true;
         _completion.TrySetResult();
     }
 
     /// <summary>Runs work outside the actors. An exception stops the node, but not the process.</summary>
     public void Guard(Action work)
     {
-        if (_isOver) return;
+        if (_hasEnded) return;
         try
         {
             work();

@@ -93,8 +93,8 @@ internal sealed record NodeSetup
         Incarnation = Incarnation,
         Members = IsJoining ? [] : [.. Members.Select(member => member.Id).Order()],
         IsJoining = IsJoining || IsReset,
-        Contact = ContactOf(Self),
-        Contacts = IsJoining ? [] : [.. Members.Select(member => new Newcomer(member.Id, ContactOf(member)))],
+        Contact = ToContact(Self),
+        Contacts = IsJoining ? [] : [.. Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = Election.Heartbeat,
         ElectionTimeout = Election.Timeout,
         Seed = Seed,
@@ -111,7 +111,7 @@ internal sealed record NodeSetup
         UncommittedSizeBytes = 2 * Limits.PendingSizeBytes * Members.Count,
     };
 
-    private static MemberContact ContactOf(MemberInfo member)
+    private static MemberContact ToContact(MemberInfo member)
     {
         var contact = new MemberContact(member.Name, member.PeerAddress, member.ClientAddress);
         return contact.IsWithinBounds ? contact : MemberContact.Unknown;

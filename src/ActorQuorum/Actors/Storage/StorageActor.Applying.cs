@@ -17,7 +17,7 @@ internal sealed partial class StorageActor
     private static readonly TimeSpan SliceTime = TimeSpan.FromMilliseconds(2);
 
     private readonly Queue<ApplyWork> _toApply = new();
-    private int _appliedOfFirst;
+    private int _nextEntryOffset;
     private bool _isCommandUnfinished;
     private long _appliedIndex = snapshots.Start.Index;
 
@@ -27,12 +27,12 @@ internal sealed partial class StorageActor
         if (_toApply.Count == 1) ApplySlice();
     }
 
-    private void ShowState()
+    private void PublishStateMetrics()
     {
         tally.Revision = machine.Revision;
         tally.CompactedRevision = machine.Compacted;
         tally.StateSizeBytes = machine.SizeBytes;
-        tally.SurplusRevision = machine.FindSurplus();
+        tally.SurplusRevision = machine.FindQuotaCompaction();
         tally.IsFreeingMemory = machine.IsFreeing;
     }
 
@@ -48,13 +48,13 @@ internal sealed partial class StorageActor
 
     private void ApplySlice()
     {
-        var (began, answerBytes, applied) = (context.Now, 0L, 0);
+        var (startedAt, answerBytes, applied) = (context.Now, 0L, 0);
         var answers = ImmutableArray.CreateBuilder<AppliedCommand>();
         while (_toApply.TryPeek(out var work))
         {
-            for (; _appliedOfFirst < work.Entries.Length && !IsSliceOver(); _appliedOfFirst++, applied++)
+            for (; _nextEntryOffset < work.Entries.Length && !IsSliceOver(); _nextEntryOffset++, applied++)
             {
-                var entry = work.Entries[_appliedOfFirst];
+                var entry = work.Entries[_nextEntryOffset];
                 var isAwaited = work.AwaitedIndexes.Contains(entry.Index);
                 Invariant.Check(entry.Index == _appliedIndex + 1, $"entry {entry.Index} was applied after entry {_appliedIndex}");
 
@@ -73,28 +73,28 @@ internal sealed partial class StorageActor
                 }
 
                 _appliedIndex = entry.Index;
-                Note(entry);
+                TrackApplied(entry);
             }
 
-            if (_appliedOfFirst < work.Entries.Length) break;
-            _appliedOfFirst = 0;
+            if (_nextEntryOffset < work.Entries.Length) break;
+            _nextEntryOffset = 0;
             _toApply.Dequeue();
         }
 
         tally.Applied += applied;
         tally.AppliedIndex = _appliedIndex;
-        ShowState();
+        PublishStateMetrics();
         ReportLeaseChanges();
         machine.Announce();
         context.Election.Tell(new Applied(_appliedIndex));
         if (answers.Count > 0) context.Node.Tell(new CommandsApplied(answers.DrainToImmutable()));
-        ShowWaiting();
+        SendReadyViews();
         TakeSnapshotIfDue();
 
         // Sent through the NodeActor, so that it handles the answers of this slice before the next slice starts.
         if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
 
         bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice
-            || (applied % EntriesPerClockRead == EntriesPerClockRead - 1 && context.Now - began >= SliceTime);
+            || (applied % EntriesPerClockRead == EntriesPerClockRead - 1 && context.Now - startedAt >= SliceTime);
     }
 }

@@ -22,13 +22,13 @@ internal sealed partial class StorageActor
     private long _entriesSince;
     private long _bytesSince;
     private bool _isCapturing;
-    private bool _isWanted;
+    private bool _isSnapshotRequested;
     private TimeSpan _notBefore;
 
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
     private bool WouldFreeDisk => _diskSpace != DiskSpace.Enough && _bytesSince > machine.SizeBytes;
 
-    private void Note(Entry entry)
+    private void TrackApplied(Entry entry)
     {
         _metadata = _metadata.After([entry]);
         _entriesSince++;
@@ -39,23 +39,23 @@ internal sealed partial class StorageActor
     {
         var isDue = _entriesSince >= _trigger.Options.Entries || _bytesSince >= _trigger.Options.SizeBytes || WouldFreeDisk;
         var canWait = context.Now < _notBefore && _bytesSince < _trigger.MaxBytes;
-        if (_isCapturing || _stopped is not null || _metadata.Index == 0 || (!_isWanted && (!isDue || canWait))) return;
+        if (_isCapturing || _stopped is not null || _metadata.Index == 0 || (!_isSnapshotRequested && (!isDue || canWait))) return;
         (_entriesSince, _bytesSince) = (0, 0);
-        if (!_trigger.IsKept && !_isWanted)
+        if (!_trigger.IsPersistent && !_isSnapshotRequested)
         {
             // A node without a disk keeps no snapshots. It creates one when a follower needs it.
             context.Election.Tell(new SnapshotTaken(_metadata.Index));
             return;
         }
 
-        (_isCapturing, _isWanted) = (true, false);
+        (_isCapturing, _isSnapshotRequested) = (true, false);
         context.Snapshots.Tell(new TakeSnapshot(machine.Capture(), _metadata));
     }
 
-    private void OnSnapshotEnded(TimeSpan took)
+    private void OnSnapshotEnded(TimeSpan duration)
     {
         _isCapturing = false;
-        _notBefore = context.Now + (took * PauseFactor);
+        _notBefore = context.Now + (duration * PauseFactor);
         TakeSnapshotIfDue();
     }
 
@@ -68,18 +68,18 @@ internal sealed partial class StorageActor
 
         // The snapshot includes the effects of these entries.
         _toApply.Clear();
-        _appliedOfFirst = 0;
+        _nextEntryOffset = 0;
         _isCommandUnfinished = false;
         _metadata = install.Metadata;
         _appliedIndex = install.Metadata.Index;
         (_entriesSince, _bytesSince) = (0, 0);
         context.Election.Tell(new SnapshotInstalled(install.Metadata));
         tally.AppliedIndex = _appliedIndex;
-        ShowState();
+        PublishStateMetrics();
         ReportLeaseChanges();
         machine.Announce();
         context.Node.Tell(new StateInstalled(install.Metadata));
-        ShowWaiting();
+        SendReadyViews();
     }
 
     /// <summary>
@@ -87,15 +87,15 @@ internal sealed partial class StorageActor
     /// </summary>
     private void Trim()
     {
-        if (log.TakeTrim() is { } trim) context.Snapshots.Tell(new TrimLog(trim));
+        if (log.TakeTrimJob() is { } trim) context.Snapshots.Tell(new TrimLog(trim));
     }
 }
 
 /// <summary>Decides when the StorageActor requests a snapshot.</summary>
 /// <param name="Options">The settings for snapshots.</param>
 /// <param name="Start">The log position and membership of the initial state.</param>
-/// <param name="IsKept">Whether snapshots survive a restart.</param>
-internal sealed record SnapshotTrigger(SnapshotOptions Options, SnapshotMetadata Start, bool IsKept)
+/// <param name="IsPersistent">Whether snapshots survive a restart.</param>
+internal sealed record SnapshotTrigger(SnapshotOptions Options, SnapshotMetadata Start, bool IsPersistent)
 {
     /// <summary>The log growth at which the pause between snapshots is skipped, because the log also occupies memory.</summary>
     public long MaxBytes { get; init; } = long.MaxValue;

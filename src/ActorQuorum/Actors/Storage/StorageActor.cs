@@ -21,8 +21,8 @@ internal sealed partial class StorageActor(
     : TurnActor(context.Environment, turnLimit)
 {
     private readonly PriorityQueue<ViewRequest, long> _waitingViews = new();
-    private List<Persist> _gathering = [];
-    private List<Persist> _writing = [];
+    private List<PersistRequest> _nextBatch = [];
+    private List<PersistRequest> _writing = [];
     private bool _isDiskBusy;
     private bool _isClosed;
     private Action? _stopped;
@@ -32,20 +32,20 @@ internal sealed partial class StorageActor(
     {
         switch (message)
         {
-            case PersistWork(var persist): if (_stopped is null) _gathering.Add(persist); break;
+            case PersistWork(var persist): if (_stopped is null) _nextBatch.Add(persist); break;
             case ApplyWork work: Apply(work); break;
             case ApplyMore: ContinueApplying(); break;
-            case ViewRequest wanted: Request(wanted); break;
+            case ViewRequest request: OnViewRequest(request); break;
             case BatchDurable: OnBatchDurable(); break;
             case CheckSpace: OnCheckSpace(); break;
             case MeasureSpace: ReportDiskCondition(); break;
             case MarkLog: Mark(); break;
             case LogMarked: _isDiskBusy = false; break;
             case InspectStorage(var inspection):
-                inspection.AddStorage(_gathering.Count, _writing.Count, _waitingViews.Count);
+                inspection.AddStorage(_nextBatch.Count, _writing.Count, _waitingViews.Count);
                 break;
-            case SnapshotEnded(var took): OnSnapshotEnded(took); break;
-            case SnapshotRequested: _isWanted = true; TakeSnapshotIfDue(); break;
+            case SnapshotEnded(var duration): OnSnapshotEnded(duration); break;
+            case SnapshotRequested: _isSnapshotRequested = true; TakeSnapshotIfDue(); break;
             case InstallState install: Install(install); break;
             case StopStorage(var stopped): _stopped ??= stopped; break;
             case LogClosed: OnLogClosed(); break;
@@ -56,7 +56,7 @@ internal sealed partial class StorageActor(
     protected override void EndTurn()
     {
         if (_isDiskBusy || _isClosed) return;
-        if (_gathering.Count > 0) WriteBatch();
+        if (_nextBatch.Count > 0) WriteBatch();
 
         // An empty batch completes synchronously and triggers no further turn, so check for a pending stop now.
         if (!_isDiskBusy && _stopped is not null) CloseLog();
@@ -65,15 +65,15 @@ internal sealed partial class StorageActor(
     /// <summary>Writes a flush mark after the last batch, unless the disk is busy or low on space.</summary>
     private void Mark()
     {
-        if (_isDiskBusy || _isClosed || _diskSpace != DiskSpace.Enough || _gathering.Count > 0) return;
+        if (_isDiskBusy || _isClosed || _diskSpace != DiskSpace.Enough || _nextBatch.Count > 0) return;
         _isDiskBusy = true;
         context.UnmarkedSince = null;
-        disk.Run(log.Mark, Flush, () => context.Storage.Tell(LogMarked.Instance));
+        disk.Run(log.WriteSyncMark, Flush, () => context.Storage.Tell(LogMarked.Instance));
     }
 
     private void WriteBatch()
     {
-        (_writing, _gathering) = (_gathering, _writing);
+        (_writing, _nextBatch) = (_nextBatch, _writing);
         _isDiskBusy = true;
 
         // The disk is idle, so all earlier batches are durable and an empty batch can complete immediately.
@@ -90,12 +90,12 @@ internal sealed partial class StorageActor(
     /// <summary>Runs on the disk thread.</summary>
     private void Flush()
     {
-        var began = context.Now;
+        var startedAt = context.Now;
         log.Flush();
-        tally.FsyncSeconds.Record((context.Now - began).TotalSeconds);
+        tally.FsyncSeconds.Record((context.Now - startedAt).TotalSeconds);
     }
 
-    private static bool IsEmpty(Persist persist) => persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true };
+    private static bool IsEmpty(PersistRequest persist) => persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true };
 
     private void OnBatchDurable()
     {
@@ -105,7 +105,7 @@ internal sealed partial class StorageActor(
         context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
         foreach (var persist in _writing)
             foreach (var message in persist.OnceDurable)
-                tally.Of(message.To)?.Count(peers.Send(message));
+                tally.FindPeer(message.To)?.RecordSend(peers.Send(message));
         tally.LogSizeBytes = log.SizeBytes;
         ReportDiskCondition();
         _writing.Clear();
@@ -124,23 +124,23 @@ internal sealed partial class StorageActor(
     {
         ReportDiskCondition();
         machine.FreeMemory();
-        ShowState();
+        PublishStateMetrics();
         TakeSnapshotIfDue();
     }
 
-    private void ShowWaiting()
+    private void SendReadyViews()
     {
-        while (_waitingViews.TryPeek(out var wanted, out var index) && index <= _appliedIndex) Show(_waitingViews.Dequeue());
+        while (_waitingViews.TryPeek(out var request, out var index) && index <= _appliedIndex) SendView(_waitingViews.Dequeue());
     }
 
-    private void Request(ViewRequest wanted)
+    private void OnViewRequest(ViewRequest request)
     {
-        if (wanted.Index <= _appliedIndex) Show(wanted);
-        else _waitingViews.Enqueue(wanted, wanted.Index);
+        if (request.Index <= _appliedIndex) SendView(request);
+        else _waitingViews.Enqueue(request, request.Index);
     }
 
     /// <summary>The view is immutable, so the caller can read it outside the actor for as long as it needs.</summary>
-    private void Show(ViewRequest wanted) => context.Node.Tell(new ViewReady(wanted.RequestIds, machine.View));
+    private void SendView(ViewRequest request) => context.Node.Tell(new ViewReady(request.RequestIds, machine.View));
 
     private void CloseLog()
     {

@@ -7,7 +7,7 @@ namespace ActorQuorum.Actors.Storage;
 /// <summary>A message for the StorageActor.</summary>
 internal abstract record StorageMessage;
 
-internal sealed record PersistWork(Persist Persist) : StorageMessage;
+internal sealed record PersistWork(PersistRequest Persist) : StorageMessage;
 
 /// <summary>Committed entries to apply, in log order, and the indexes of those whose result a caller is awaiting.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries, IReadOnlySet<long> AwaitedIndexes) : StorageMessage;
@@ -20,7 +20,7 @@ internal sealed record ApplyMore : StorageMessage
 internal sealed record ViewRequest(long Index, ImmutableArray<long> RequestIds) : StorageMessage;
 
 /// <summary>A snapshot was written or abandoned.</summary>
-internal sealed record SnapshotEnded(TimeSpan Took) : StorageMessage;
+internal sealed record SnapshotEnded(TimeSpan Duration) : StorageMessage;
 
 internal sealed record SnapshotRequested : StorageMessage
 {

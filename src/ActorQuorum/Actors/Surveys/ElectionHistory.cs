@@ -15,7 +15,7 @@ internal sealed class ElectionHistory(MemberId self)
     {
         if (change.To == Role.Candidate)
         {
-            Append(new(change.Term, MemberId.None, default, CauseOf(change), change.Other, change.Silence), now);
+            Append(new(change.Term, MemberId.None, default, GetCause(change), change.Other, change.Silence), now);
             return;
         }
 
@@ -23,20 +23,20 @@ internal sealed class ElectionHistory(MemberId self)
         if (leader.IsNone) return;
         var known = _elections.Count > 0 ? _elections[^1].Record : null;
         if (known?.Term == change.Term && leader == self) _elections[^1] = (known with { Leader = self }, now);
-        else if (known?.Term != change.Term) Append(Heard(change.Term, leader), now);
+        else if (known?.Term != change.Term) Append(CreateObserved(change.Term, leader), now);
 
         // This node was a candidate too, but another node won. Only the winner knows why it became a candidate.
-        else if (known.Leader.IsNone) _elections[^1] = (Heard(change.Term, leader), now);
+        else if (known.Leader.IsNone) _elections[^1] = (CreateObserved(change.Term, leader), now);
     }
 
     /// <summary>Returns the elections, newest first.</summary>
     public ImmutableArray<ElectionRecord> RecordsAt(TimeSpan now) =>
         [.. _elections.AsEnumerable().Reverse().Select(election => election.Record with { Age = now - election.At })];
 
-    private static ElectionRecord Heard(long term, MemberId leader) =>
+    private static ElectionRecord CreateObserved(long term, MemberId leader) =>
         new(term, leader, default, ElectionCause.Unknown, MemberId.None, default);
 
-    private static ElectionCause CauseOf(RoleChange change) =>
+    private static ElectionCause GetCause(RoleChange change) =>
         change.Cause == RoleCause.HandedOver ? ElectionCause.HandedOver
         : change.Other.IsNone ? ElectionCause.NoLeader
         : ElectionCause.LeaderSilent;

@@ -5,7 +5,7 @@ namespace ActorQuorum.Actors.Surveys;
 /// <summary>The status that a node reports to other members. All times are durations, because clocks differ between machines.</summary>
 internal sealed record NodeSummary
 {
-    public const int VersionLimit = 100;
+    public const int MaxVersionLength = 100;
 
     /// <summary>The version of ActorQuorum.</summary>
     public required string Version { get; init; }

@@ -20,10 +20,10 @@ internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArr
 
     public long Number => number;
 
-    public void Add(SurveyedMember member, bool isAsked)
+    public void Add(SurveyedMember member, bool expectsReply)
     {
         _members.Add(member);
-        if (isAsked) _awaited.Add(member.Member.Id);
+        if (expectsReply) _awaited.Add(member.Member.Id);
     }
 
     public void AddAnswer(MemberId from, NodeSummary summary)
@@ -34,7 +34,7 @@ internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArr
     }
 
     /// <summary>Reports the result and returns true if all members have replied or the deadline has passed.</summary>
-    public bool TryEnd(TimeSpan now)
+    public bool TryComplete(TimeSpan now)
     {
         if (_awaited.Count > 0 && now < deadline) return false;
         answer([.. _members]);

@@ -23,37 +23,37 @@ internal static class AkkaSection
     /// <exception cref="ConfigurationException">The file is malformed, or the section has an invalid key or value.</exception>
     public static Config Read(string path, string? nodeName)
     {
-        if (NodeOptionsReader.ReadForeign(path, Key, nodeName) is not { } field) return Config.Empty;
+        if (NodeOptionsReader.ReadTopLevelSection(path, Key, nodeName) is not { } field) return Config.Empty;
         if (field.Value is not HoconObject section)
             throw field.KeyOrigin.Error($"{Key} must be an object, {Key} {{ … }}, but is {field.Value.Describe()}.");
         Check(Key, section);
-        return ConfigurationFactory.ParseString($"{Key} {HoconText.Of(section)}");
+        return ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}");
     }
 
     /// <summary>
     /// Checks for misspelled keys. An unknown key may belong to another library, so it is only rejected if it resembles a known key.
     /// </summary>
-    private static void Check(string path, HoconObject given)
+    private static void Check(string path, HoconObject section)
     {
         // Some sections have keys that users choose, such as actor paths and type names.
         if (!Reference.HasPath(path) || !Reference.GetValue(path).IsObject()) return;
-        var known = KeysAt(path);
-        foreach (var (key, field) in given.Fields)
+        var known = GetKnownKeys(path);
+        foreach (var (key, field) in section.Fields)
         {
-            var full = $"{path}.{key}";
+            var fullPath = $"{path}.{key}";
             if (key.Contains('.', StringComparison.Ordinal) || key.Contains(',', StringComparison.Ordinal)) continue;
             if (!known.Contains(key))
             {
                 // Typos rarely change the first letter. Without this rule, other libraries' short keys would be reported as typos.
-                var alike = known.Where(k => char.ToLowerInvariant(k[0]) == char.ToLowerInvariant(key.FirstOrDefault()));
-                if (Spelling.Nearest(full, alike.Select(k => $"{path}.{k}")) is { } nearest)
-                    throw field.KeyOrigin.Error($"unknown key '{full}'; did you mean '{nearest}'?");
+                var candidates = known.Where(k => char.ToLowerInvariant(k[0]) == char.ToLowerInvariant(key.FirstOrDefault()));
+                if (Spelling.Nearest(fullPath, candidates.Select(k => $"{path}.{k}")) is { } nearest)
+                    throw field.KeyOrigin.Error($"unknown key '{fullPath}'; did you mean '{nearest}'?");
                 continue;
             }
 
-            var isObject = Reference.GetValue(full).IsObject();
-            if (field.Value is HoconObject inner) CheckObject(full, field, inner, isObject);
-            else if (isObject) throw field.KeyOrigin.Error($"{full} must be an object, {key} {{ … }}, but is {field.Value.Describe()}.");
+            var isObject = Reference.GetValue(fullPath).IsObject();
+            if (field.Value is HoconObject inner) CheckObject(fullPath, field, inner, isObject);
+            else if (isObject) throw field.KeyOrigin.Error($"{fullPath} must be an object, {key} {{ … }}, but is {field.Value.Describe()}.");
         }
     }
 
@@ -63,13 +63,13 @@ internal static class AkkaSection
         Check(path, inner);
     }
 
-    private static HashSet<string> KeysAt(string path)
+    private static HashSet<string> GetKnownKeys(string path)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);
         for (var config = Reference; config is not null; config = config.Fallback)
         {
-            if (config.Root.GetObject() is not { } at) continue;
-            AkkaObject? found = at;
+            if (config.Root.GetObject() is not { } root) continue;
+            AkkaObject? found = root;
             foreach (var step in path.Split('.'))
                 found = found is not null && found.Items.TryGetValue(step, out var value) && value.IsObject() ? value.GetObject() : null;
             if (found is not null) keys.UnionWith(found.Items.Keys);

@@ -7,7 +7,7 @@ namespace ActorQuorum.Configuration.Akka;
 /// <summary>Writes resolved values as text for Akka's parser. That parser does not allow a comma after a closing brace.</summary>
 internal static class HoconText
 {
-    public static string Of(HoconValue value)
+    public static string Render(HoconValue value)
     {
         var text = new StringBuilder();
         Write(text, value);

@@ -11,13 +11,13 @@ internal sealed class HoconConfigurationSource(string path) : IConfigurationSour
 /// <summary>Flattens the values of a HOCON file into keys and strings.</summary>
 internal sealed class HoconConfigurationProvider(string path) : ConfigurationProvider
 {
-    private Dictionary<string, (Origin Origin, string? Value)> _read = [];
+    private Dictionary<string, (Origin Origin, string? Value)> _entries = [];
 
     public override void Load()
     {
-        _read = new(StringComparer.OrdinalIgnoreCase);
+        _entries = new(StringComparer.OrdinalIgnoreCase);
         AddFields(null, HoconReader.ReadFile(path));
-        Data = _read.ToDictionary(e => e.Key, e => e.Value.Value, StringComparer.OrdinalIgnoreCase);
+        Data = _entries.ToDictionary(e => e.Key, e => e.Value.Value, StringComparer.OrdinalIgnoreCase);
     }
 
     private void AddFields(string? parent, HoconObject fields)
@@ -46,7 +46,7 @@ internal sealed class HoconConfigurationProvider(string path) : ConfigurationPro
 
     private void AddValue(string key, Origin origin, string? value)
     {
-        if (_read.TryAdd(key, (origin, value))) return;
-        throw origin.Error($"the key '{key}' is also at {_read[key].Origin}. Keys are not case-sensitive here, so rename one of them.");
+        if (_entries.TryAdd(key, (origin, value))) return;
+        throw origin.Error($"the key '{key}' is also at {_entries[key].Origin}. Keys are not case-sensitive here, so rename one of them.");
     }
 }

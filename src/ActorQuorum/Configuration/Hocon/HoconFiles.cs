@@ -40,45 +40,45 @@ internal sealed class HoconFiles
         new HoconParser(text, new HoconFile(name, null), new HoconFiles(), [HoconPath.Root], 0).ParseRoot();
 
     /// <summary>Reads an included file. Returns null if it does not exist and is not required.</summary>
-    public ObjectNode? Include(HoconInclude include, HoconFile by, IReadOnlyList<HoconPath> scopes)
+    public ObjectNode? Include(HoconInclude include, HoconFile parent, IReadOnlyList<HoconPath> scopes)
     {
         var origin = include.Origin;
         if (!IsUsable(include.Name)) throw origin.Error("include needs a file name, for example include \"cluster.conf\".");
-        ObjectNode? all = null;
-        foreach (var path in Candidates(include, by).Where(File.Exists))
+        ObjectNode? merged = null;
+        foreach (var path in GetCandidatePaths(include, parent).Where(File.Exists))
         {
-            if (by.IsWithin(Path.GetFullPath(path)))
+            if (parent.IsWithin(Path.GetFullPath(path)))
                 throw origin.Error(
                     $"include cycle: '{path}' includes itself, directly or through other files; remove one of the includes.");
-            if (by.Depth + 1 > HoconLimits.IncludeDepth)
+            if (parent.Depth + 1 > HoconLimits.IncludeDepth)
                 throw origin.Error($"includes are nested more than {HoconLimits.IncludeDepth} levels deep; use fewer levels.");
-            var read = ReadExisting(new HoconFile(path, by), origin, scopes, include.NestingDepth);
-            if (all is null) all = read;
-            else all.Include(read);
+            var included = ReadExisting(new HoconFile(path, parent), origin, scopes, include.NestingDepth);
+            if (merged is null) merged = included;
+            else merged.Include(included);
         }
 
-        if (all is null && include.IsRequired)
+        if (merged is null && include.IsRequired)
         {
             throw origin.Error(
-                $"the required include '{include.Name}' does not exist beside '{by.Name}': "
+                $"the required include '{include.Name}' does not exist beside '{parent.Name}': "
                 + "create it, or remove required( ) if the file is optional.");
         }
 
-        if (all is null) _missing.Add($"{origin}: nothing is included, because '{include.Name}' does not exist.");
-        return all;
+        if (merged is null) _missing.Add($"{origin}: nothing is included, because '{include.Name}' does not exist.");
+        return merged;
     }
 
     // A name without extension matches all supported formats. JSON comes first, so that .conf overrides it.
-    private static IEnumerable<string> Candidates(HoconInclude include, HoconFile by)
+    private static IEnumerable<string> GetCandidatePaths(HoconInclude include, HoconFile parent)
     {
-        var path = Path.Combine(Path.GetDirectoryName(by.Name) ?? "", include.Name);
+        var path = Path.Combine(Path.GetDirectoryName(parent.Name) ?? "", include.Name);
         return include.MayGuessExtension && !Path.HasExtension(path) ? [path, path + ".json", path + ".conf"] : [path];
     }
 
-    private ObjectNode ReadExisting(HoconFile file, Origin asked, IReadOnlyList<HoconPath> scopes, int nestingDepth)
+    private ObjectNode ReadExisting(HoconFile file, Origin requestedAt, IReadOnlyList<HoconPath> scopes, int nestingDepth)
     {
         if (++_filesRead > HoconLimits.Files)
-            throw asked.Error($"more than {HoconLimits.Files} files are included in total; include fewer.");
+            throw requestedAt.Error($"more than {HoconLimits.Files} files are included in total; include fewer.");
         var start = new Origin(file.Name, 1);
         byte[] bytes;
         try

@@ -6,117 +6,117 @@ internal sealed class HoconLexer(string text, string file)
 {
     private const string Forbidden = "$\"{}[]:=,+#`^?!@*&\\";
 
-    private int _at;
+    private int _index;
     private int _line = 1;
 
     public HoconToken Next()
     {
-        var start = _at;
+        var start = _index;
         SkipWhitespace();
-        var leading = start == _at ? "" : text[start.._at];
+        var leading = start == _index ? "" : text[start.._index];
         SkipComment();
-        if (_at >= text.Length) return new(TokenKind.End, "", leading, _line);
+        if (_index >= text.Length) return new(TokenKind.End, "", leading, _line);
 
         var line = _line;
-        return text[_at] switch
+        return text[_index] switch
         {
-            '\n' => Newline(leading),
-            ',' => Symbol(TokenKind.Comma, 1, leading),
-            ':' or '=' => Symbol(TokenKind.Assign, 1, leading),
-            '+' when StartsWith("+=") => Symbol(TokenKind.Append, 2, leading),
-            '{' => Symbol(TokenKind.OpenBrace, 1, leading),
-            '}' => Symbol(TokenKind.CloseBrace, 1, leading),
-            '[' => Symbol(TokenKind.OpenBracket, 1, leading),
-            ']' => Symbol(TokenKind.CloseBracket, 1, leading),
-            '$' when StartsWith("${?") => Symbol(TokenKind.OpenOptionalSubstitution, 3, leading),
-            '$' when StartsWith("${") => Symbol(TokenKind.OpenSubstitution, 2, leading),
-            '"' => new(TokenKind.Quoted, StringOfQuotes(), leading, line),
-            _ => new(TokenKind.Unquoted, Unquoted(), leading, line),
+            '\n' => ReadNewline(leading),
+            ',' => ReadSymbol(TokenKind.Comma, 1, leading),
+            ':' or '=' => ReadSymbol(TokenKind.Assign, 1, leading),
+            '+' when StartsWith("+=") => ReadSymbol(TokenKind.Append, 2, leading),
+            '{' => ReadSymbol(TokenKind.OpenBrace, 1, leading),
+            '}' => ReadSymbol(TokenKind.CloseBrace, 1, leading),
+            '[' => ReadSymbol(TokenKind.OpenBracket, 1, leading),
+            ']' => ReadSymbol(TokenKind.CloseBracket, 1, leading),
+            '$' when StartsWith("${?") => ReadSymbol(TokenKind.OpenOptionalSubstitution, 3, leading),
+            '$' when StartsWith("${") => ReadSymbol(TokenKind.OpenSubstitution, 2, leading),
+            '"' => new(TokenKind.Quoted, ReadString(), leading, line),
+            _ => new(TokenKind.Unquoted, ReadUnquoted(), leading, line),
         };
     }
 
-    private HoconToken Newline(string leading)
+    private HoconToken ReadNewline(string leading)
     {
-        _at++;
+        _index++;
         return new(TokenKind.Newline, "\n", leading, _line++);
     }
 
-    private HoconToken Symbol(TokenKind kind, int length, string leading)
+    private HoconToken ReadSymbol(TokenKind kind, int length, string leading)
     {
-        var symbol = text.Substring(_at, length);
-        _at += length;
+        var symbol = text.Substring(_index, length);
+        _index += length;
         return new(kind, symbol, leading, _line);
     }
 
     private void SkipWhitespace()
     {
-        while (_at < text.Length && text[_at] != '\n' && IsWhitespace(text[_at])) _at++;
+        while (_index < text.Length && text[_index] != '\n' && IsWhitespace(text[_index])) _index++;
     }
 
     private void SkipComment()
     {
         if (!StartsWith("#") && !StartsWith("//")) return;
-        var end = text.IndexOf('\n', _at);
-        _at = end < 0 ? text.Length : end;
+        var end = text.IndexOf('\n', _index);
+        _index = end < 0 ? text.Length : end;
     }
 
-    private string Unquoted()
+    private string ReadUnquoted()
     {
-        var start = _at;
-        while (_at < text.Length && !IsWhitespace(text[_at]) && !StartsWith("//")
-            && (!Forbidden.Contains(text[_at]) || IsExponentSign(start)))
+        var start = _index;
+        while (_index < text.Length && !IsWhitespace(text[_index]) && !StartsWith("//")
+            && (!Forbidden.Contains(text[_index]) || IsExponentSign(start)))
         {
-            _at++;
+            _index++;
         }
 
-        if (_at > start) return text[start.._at];
-        throw Error($"'{text[_at]}' is not allowed here: put the text into \"quotes\" if it is part of a string.");
+        if (_index > start) return text[start.._index];
+        throw Error($"'{text[_index]}' is not allowed here: put the text into \"quotes\" if it is part of a string.");
     }
 
     // Whether a '+' belongs to a number such as 1e+5. Everywhere else it is a reserved character.
     private bool IsExponentSign(int start) =>
-        text[_at] == '+' && _at - start >= 2 && text[_at - 1] is 'e' or 'E' && (char.IsAsciiDigit(text[start]) || text[start] == '-')
-        && _at + 1 < text.Length && char.IsAsciiDigit(text[_at + 1]);
+        text[_index] == '+' && _index - start >= 2 && text[_index - 1] is 'e' or 'E' && (char.IsAsciiDigit(text[start]) || text[start] == '-')
+        && _index + 1 < text.Length && char.IsAsciiDigit(text[_index + 1]);
 
-    private string StringOfQuotes() => StartsWith("\"\"\"") ? TripleQuoted() : Quoted();
+    private string ReadString() => StartsWith("\"\"\"") ? ReadTripleQuoted() : ReadQuoted();
 
-    private string TripleQuoted()
+    private string ReadTripleQuoted()
     {
-        var opened = _line;
-        var start = _at + 3;
+        var startLine = _line;
+        var start = _index + 3;
         var end = text.IndexOf("\"\"\"", start, StringComparison.Ordinal);
         if (end < 0)
-            throw new ConfigurationException(file, opened, "the string that starts with \"\"\" is not closed: add \"\"\" at its end.");
+            throw new ConfigurationException(file, startLine, "the string that starts with \"\"\" is not closed: add \"\"\" at its end.");
 
         // In a run of more than three quotes, the last three close the string and the rest are content.
         while (end + 3 < text.Length && text[end + 3] == '"') end++;
-        _at = end + 3;
+        _index = end + 3;
         var content = text[start..end];
         _line += content.AsSpan().Count('\n');
         return content;
     }
 
-    private string Quoted()
+    private string ReadQuoted()
     {
-        _at++;
+        _index++;
         var content = new System.Text.StringBuilder();
         while (true)
         {
-            if (_at >= text.Length || text[_at] == '\n')
+            if (_index >= text.Length || text[_index] == '\n')
                 throw Error(
                     "the string is not closed before the end of the line: add the closing '\"', or use \"\"\" for a multi-line string.");
-            var c = text[_at++];
+            var c = text[_index++];
             if (c == '"') return content.ToString();
-            if (c == '\\') content.Append(Escape());
+            if (c == '\\') content.Append(ReadEscape());
             else if (c < ' ')
                 throw Error($"a control character (U+{(int)c:X4}) is not allowed in a quoted string: write it as \\u{(int)c:X4}.");
             else content.Append(c);
         }
     }
 
-    private char Escape()
+    private char ReadEscape()
     {
-        var c = _at < text.Length ? text[_at++] : '\n';
+        var c = _index < text.Length ? text[_index++] : '\n';
         return c switch
         {
             '"' or '\\' or '/' => c,
@@ -125,21 +125,21 @@ internal sealed class HoconLexer(string text, string file)
             'n' => '\n',
             'r' => '\r',
             't' => '\t',
-            'u' => UnicodeEscape(),
+            'u' => ReadUnicodeEscape(),
             _ => throw Error("unknown escape after '\\': use one of \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\uXXXX."),
         };
     }
 
-    private char UnicodeEscape()
+    private char ReadUnicodeEscape()
     {
-        if (_at + 4 > text.Length
-            || !ushort.TryParse(text.AsSpan(_at, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code))
+        if (_index + 4 > text.Length
+            || !ushort.TryParse(text.AsSpan(_index, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code))
             throw Error("\\u needs four hexadecimal digits, as in \\u00e9.");
-        _at += 4;
+        _index += 4;
         return (char)code;
     }
 
-    private bool StartsWith(string symbol) => string.CompareOrdinal(text, _at, symbol, 0, symbol.Length) == 0;
+    private bool StartsWith(string symbol) => string.CompareOrdinal(text, _index, symbol, 0, symbol.Length) == 0;
 
     // Whether a character is whitespace in the HOCON specification: Unicode spaces, the byte order mark and the C0 separators.
     private static bool IsWhitespace(char c) => char.IsWhiteSpace(c) || c is '\uFEFF' or (>= '\u001C' and <= '\u001F');

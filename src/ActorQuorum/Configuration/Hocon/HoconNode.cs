@@ -35,9 +35,9 @@ internal sealed class SubstitutionNode(Origin origin, IReadOnlyList<HoconPath> p
 
     public bool IsOptional { get; } = isOptional;
 
-    public HoconPath Written => Paths[^1];
+    public HoconPath SourcePath => Paths[^1];
 
-    public override string ToString() => $"${{{(IsOptional ? "?" : "")}{Written}}}";
+    public override string ToString() => $"${{{(IsOptional ? "?" : "")}{SourcePath}}}";
 }
 
 /// <summary>
@@ -61,15 +61,15 @@ internal sealed class ObjectNode(Origin origin) : HoconNode(origin)
             value = inner;
         }
 
-        AssignmentsOf(path[0]).Add(new Assignment(keyOrigin, value));
+        GetOrAddAssignments(path[0]).Add(new Assignment(keyOrigin, value));
     }
 
     public void Include(ObjectNode included)
     {
-        foreach (var (key, assignments) in included.Fields) AssignmentsOf(key).AddRange(assignments);
+        foreach (var (key, assignments) in included.Fields) GetOrAddAssignments(key).AddRange(assignments);
     }
 
-    private List<Assignment> AssignmentsOf(string key)
+    private List<Assignment> GetOrAddAssignments(string key)
     {
         if (!Fields.TryGetValue(key, out var assignments)) Fields.Add(key, assignments = []);
         return assignments;

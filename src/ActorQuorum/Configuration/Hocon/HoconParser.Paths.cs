@@ -5,9 +5,9 @@ namespace ActorQuorum.Configuration.Hocon;
 internal sealed partial class HoconParser
 {
     /// <summary>Parses a path. Unquoted dots separate the elements, and inner whitespace is preserved.</summary>
-    private HoconPath ParsePath(string what)
+    private HoconPath ParsePath(string expected)
     {
-        if (!_token.IsText) throw Here.Error($"expected {what}, found {_token.Describe()}.");
+        if (!_token.IsText) throw Here.Error($"expected {expected}, found {_token.Describe()}.");
         var origin = Here;
         List<string> elements = [];
         var element = new StringBuilder();
@@ -48,7 +48,7 @@ internal sealed partial class HoconParser
     {
         var origin = Here;
         Advance();
-        var before = IncludeWords();
+        var before = ReadIncludeQualifiers();
         if (_token.Kind != TokenKind.Quoted)
         {
             throw origin.Error(
@@ -80,7 +80,7 @@ internal sealed partial class HoconParser
     }
 
     /// <summary>Reads the words between <c>include</c> and the file name. The name can be on the next line.</summary>
-    private string IncludeWords()
+    private string ReadIncludeQualifiers()
     {
         var words = new StringBuilder();
         while (true)

@@ -43,7 +43,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         while (true)
         {
             SkipNewlines();
-            if (Closes(close, target.Origin, "object", "}")) return;
+            if (TryClose(close, target.Origin, "object", "}")) return;
             if (_token is { Kind: TokenKind.Unquoted, Text: "include" }) ParseInclude(target, path, nesting);
             else ParseField(target, path, nesting);
             RequireSeparator(close, close == TokenKind.End ? "the end of the file" : "'}'");
@@ -54,8 +54,8 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
     {
         var origin = Here;
         var key = ParsePath("a key");
-        nesting = Deeper(nesting, key.Elements.Count - 1, origin);
-        var valuePath = path?.Then(key);
+        nesting = AddNesting(nesting, key.Elements.Count - 1, origin);
+        var valuePath = path?.Append(key);
         SkipNewlines();
         var separator = _token.Kind;
         if (separator is not (TokenKind.OpenBrace or TokenKind.Assign or TokenKind.Append))
@@ -74,7 +74,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
     }
 
     /// <summary>Parses one value, or several adjacent ones on a line.</summary>
-    private HoconNode ParseValue(HoconPath? path, int nesting, string what)
+    private HoconNode ParseValue(HoconPath? path, int nesting, string expected)
     {
         var origin = Here;
         List<HoconNode> parts = [];
@@ -86,7 +86,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             HoconNode? part = token.Kind switch
             {
                 TokenKind.Quoted => new LiteralNode(new(at, ScalarKind.String, token.Text)),
-                TokenKind.Unquoted => new LiteralNode(new(at, KindOf(token.Text), token.Text)),
+                TokenKind.Unquoted => new LiteralNode(new(at, GetScalarKind(token.Text), token.Text)),
                 TokenKind.OpenBrace => ParseObject(path, nesting),
                 TokenKind.OpenBracket => ParseArray(nesting),
                 TokenKind.OpenSubstitution or TokenKind.OpenOptionalSubstitution => ParseSubstitution(),
@@ -99,7 +99,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
 
         return parts.Count switch
         {
-            0 => throw Here.Error($"expected {what}, found {_token.Describe()}."),
+            0 => throw Here.Error($"expected {expected}, found {_token.Describe()}."),
             1 => parts[0],
             _ => new ConcatenationNode(origin, parts),
         };
@@ -108,7 +108,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
     private ObjectNode ParseObject(HoconPath? path, int nesting)
     {
         var node = new ObjectNode(Here);
-        nesting = Deeper(nesting, 1, node.Origin);
+        nesting = AddNesting(nesting, 1, node.Origin);
         Advance();
         ParseFields(node, path, nesting, TokenKind.CloseBrace);
         return node;
@@ -117,13 +117,13 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
     private ArrayNode ParseArray(int nesting)
     {
         var origin = Here;
-        nesting = Deeper(nesting, 1, origin);
+        nesting = AddNesting(nesting, 1, origin);
         Advance();
         List<HoconNode> items = [];
         while (true)
         {
             SkipNewlines();
-            if (Closes(TokenKind.CloseBracket, origin, "array", "]")) return new ArrayNode(origin, items);
+            if (TryClose(TokenKind.CloseBracket, origin, "array", "]")) return new ArrayNode(origin, items);
             items.Add(ParseValue(null, nesting, "an element of the array or ']'"));
             RequireSeparator(TokenKind.CloseBracket, "']'");
         }
@@ -138,10 +138,10 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         if (_token.Kind != TokenKind.CloseBrace)
             throw origin.Error($"the substitution ${{{path} is not closed: expected '}}', found {_token.Describe()}.");
         Advance();
-        return new SubstitutionNode(origin, [.. scopes.Select(scope => scope.Then(path)).Distinct()], isOptional);
+        return new SubstitutionNode(origin, [.. scopes.Select(scope => scope.Append(path)).Distinct()], isOptional);
     }
 
-    private bool Closes(TokenKind close, Origin opened, string what, string symbol)
+    private bool TryClose(TokenKind close, Origin start, string what, string symbol)
     {
         if (_token.Kind == close)
         {
@@ -149,7 +149,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             return true;
         }
 
-        if (_token.Kind == TokenKind.End) throw opened.Error($"the {what} that starts here is not closed: add '{symbol}'.");
+        if (_token.Kind == TokenKind.End) throw start.Error($"the {what} that starts here is not closed: add '{symbol}'.");
         return false;
     }
 
@@ -161,11 +161,11 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             throw Here.Error($"expected ',', a new line or {closing}, found {_token.Describe()}.");
     }
 
-    private static int Deeper(int nesting, int levels, Origin origin) => nesting + levels <= HoconLimits.NestingDepth
+    private static int AddNesting(int nesting, int levels, Origin origin) => nesting + levels <= HoconLimits.NestingDepth
         ? nesting + levels
         : throw origin.Error($"objects and arrays are nested more than {HoconLimits.NestingDepth} levels deep; use fewer levels.");
 
-    private static ScalarKind KindOf(string unquoted) => unquoted switch
+    private static ScalarKind GetScalarKind(string unquoted) => unquoted switch
     {
         "null" => ScalarKind.Null,
         "true" or "false" => ScalarKind.Boolean,

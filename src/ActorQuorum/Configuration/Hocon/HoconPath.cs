@@ -6,7 +6,7 @@ internal sealed record HoconPath(IReadOnlyList<string> Elements)
 {
     public static HoconPath Root { get; } = new([]);
 
-    public HoconPath Then(HoconPath further) => Elements.Count == 0 ? further : new([.. Elements, .. further.Elements]);
+    public HoconPath Append(HoconPath suffix) => Elements.Count == 0 ? suffix : new([.. Elements, .. suffix.Elements]);
 
     /// <summary>Returns the path as written in a file, with quotes where they are needed.</summary>
     public override string ToString()

@@ -27,9 +27,9 @@ internal sealed partial class HoconResolver
         foreach (var element in path.Elements)
         {
             if (current is not ObjectOutline o || !o.Fields.TryGetValue(element, out var assignments)) return null;
-            var count = FirstUnderway(assignments, assignments.Count);
+            var count = IndexOfFirstResolving(assignments, assignments.Count);
             isCycle |= count < assignments.Count;
-            current = OutlineOf(assignments, count).Outline;
+            current = MergeAssignments(assignments, count).Outline;
         }
 
         return current;
@@ -37,13 +37,13 @@ internal sealed partial class HoconResolver
 
     private ScalarOutline? FromEnvironment(SubstitutionNode substitution)
     {
-        var value = _environment(string.Join('.', substitution.Written.Elements));
+        var value = _environment(string.Join('.', substitution.SourcePath.Elements));
         return value is null ? null : new ScalarOutline(new HoconScalar(substitution.Origin, ScalarKind.String, value));
     }
 
     private static ConfigurationException Undefined(SubstitutionNode substitution) => substitution.Origin.Error(
         $"{substitution} is not defined, neither in the configuration nor in the environment: define it, or write "
-        + $"${{?{substitution.Written}}} if it is optional.");
+        + $"${{?{substitution.SourcePath}}} if it is optional.");
 
     private ConfigurationException Cycle() => _chain[^1].Origin.Error(
         $"substitution cycle: {string.Join(" → ", _chain.Select(s => $"{s} ({s.Origin})"))}; give one of them a value of its own.");

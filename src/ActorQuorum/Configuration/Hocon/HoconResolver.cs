@@ -12,7 +12,7 @@ internal sealed partial class HoconResolver
     private readonly Func<string, string?> _environment;
 
     /// <summary>The substitutions and concatenations that are being resolved.</summary>
-    private readonly HashSet<HoconNode> _underway = [];
+    private readonly HashSet<HoconNode> _resolving = [];
 
     /// <summary>The substitutions that are being resolved, outermost first. Used to report a cycle.</summary>
     private readonly List<SubstitutionNode> _chain = [];
@@ -20,7 +20,7 @@ internal sealed partial class HoconResolver
     /// <summary>The nodes that created the objects and arrays around the current value.</summary>
     private readonly HashSet<HoconNode> _enclosing = [];
 
-    private int _valuesLookedAt;
+    private int _visitedValues;
     private long _concatenatedChars;
 
     public HoconResolver(IReadOnlyList<ObjectNode> layers, Func<string, string?> environment)
@@ -47,7 +47,7 @@ internal sealed partial class HoconResolver
     {
         if (_enclosing.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw TooLong(assignments[^1].Value);
-        var (outline, from) = OutlineOf(assignments, assignments.Count);
+        var (outline, from) = MergeAssignments(assignments, assignments.Count);
         if (outline is null) return null;
         if (outline is ScalarOutline scalar) return scalar.Value;
 
@@ -82,7 +82,7 @@ internal sealed partial class HoconResolver
     /// assignment wins. Objects are merged with earlier ones, up to a value that is not an object. An undefined assignment keeps the
     /// earlier value.
     /// </summary>
-    private (Outline? Outline, int From) OutlineOf(List<Assignment> assignments, int count)
+    private (Outline? Outline, int From) MergeAssignments(List<Assignment> assignments, int count)
     {
         List<ObjectOutline>? objects = null;
         var from = count;
@@ -100,7 +100,7 @@ internal sealed partial class HoconResolver
 
     private Outline? Evaluate(HoconNode node, List<Assignment> assignments, int index)
     {
-        if (++_valuesLookedAt > HoconLimits.ResolvedValues)
+        if (++_visitedValues > HoconLimits.ResolvedValues)
         {
             throw node.Origin.Error(
                 $"resolving the substitutions takes more than {HoconLimits.ResolvedValues} steps, "
@@ -112,25 +112,25 @@ internal sealed partial class HoconResolver
             case LiteralNode literal: return new ScalarOutline(literal.Value);
             case ArrayNode array: return new ArrayOutline(array.Origin, array.Items);
             case ObjectNode o: return new ObjectOutline(o.Origin, o.Fields);
-            case PreviousNode: return OutlineOf(assignments, FirstUnderway(assignments, index)).Outline;
+            case PreviousNode: return MergeAssignments(assignments, IndexOfFirstResolving(assignments, index)).Outline;
         }
 
-        if (_underway.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        if (_resolving.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw TooLong(node);
-        _underway.Add(node);
+        _resolving.Add(node);
         var outline = node is SubstitutionNode substitution
             ? Substitute(substitution)
             : Concatenate((ConcatenationNode)node, assignments, index);
-        _underway.Remove(node);
+        _resolving.Remove(node);
         return outline;
     }
 
     /// <summary>Returns the index of the first assignment that is being resolved, or <paramref name="count"/> if there is none.</summary>
-    private int FirstUnderway(List<Assignment> assignments, int count)
+    private int IndexOfFirstResolving(List<Assignment> assignments, int count)
     {
         for (var i = 0; i < count; i++)
         {
-            if (_underway.Contains(assignments[i].Value)) return i;
+            if (_resolving.Contains(assignments[i].Value)) return i;
         }
 
         return count;

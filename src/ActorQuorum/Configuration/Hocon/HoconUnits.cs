@@ -5,7 +5,7 @@ namespace ActorQuorum.Configuration.Hocon;
 /// <summary>Parses durations and sizes with the units of the HOCON specification.</summary>
 internal static class HoconUnits
 {
-    private static readonly Dictionary<string, decimal> TicksOfUnit = Units(
+    private static readonly Dictionary<string, decimal> TicksPerUnit = Units(
         (0.01m, "ns nano nanos nanosecond nanoseconds"),
         (TimeSpan.TicksPerMicrosecond, "us micro micros microsecond microseconds"),
         (TimeSpan.TicksPerMillisecond, "ms milli millis millisecond milliseconds"),
@@ -14,7 +14,7 @@ internal static class HoconUnits
         (TimeSpan.TicksPerHour, "h hour hours"),
         (TimeSpan.TicksPerDay, "d day days"));
 
-    private static readonly Dictionary<string, decimal> BytesOfUnit = Units(
+    private static readonly Dictionary<string, decimal> BytesPerUnit = Units(
         [(1, "B b byte bytes"), .. PowersOfTen(), .. PowersOfTwo()]);
 
     /// <summary>
@@ -22,15 +22,15 @@ internal static class HoconUnits
     /// </summary>
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
-        var isOne = TryParse(text, TicksOfUnit, "ms", out var ticks);
+        var isValid = TryParse(text, TicksPerUnit, "ms", out var ticks);
         duration = new TimeSpan(ticks);
-        return isOne;
+        return isValid;
     }
 
     /// <summary>
     /// Parses a size, rounded down to whole bytes. The default unit is bytes. Returns false if the text is invalid or exceeds 8 EiB.
     /// </summary>
-    public static bool TryParseSize(string text, out long sizeBytes) => TryParse(text, BytesOfUnit, "B", out sizeBytes);
+    public static bool TryParseSize(string text, out long sizeBytes) => TryParse(text, BytesPerUnit, "B", out sizeBytes);
 
     private static bool TryParse(string text, Dictionary<string, decimal> units, string defaultUnit, out long amount)
     {

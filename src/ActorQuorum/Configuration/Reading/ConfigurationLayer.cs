@@ -9,9 +9,9 @@ namespace ActorQuorum.Configuration.Reading;
 internal static class ConfigurationLayer
 {
     /// <exception cref="ConfigurationException">The section does not exist.</exception>
-    public static ObjectNode Of(IConfiguration configuration)
+    public static ObjectNode Create(IConfiguration configuration)
     {
-        var section = SectionOf(configuration);
+        var section = GetRootSection(configuration);
         var origin = new Origin($"configuration {section.Path}", 0);
         if (!section.Exists())
         {
@@ -21,17 +21,17 @@ internal static class ConfigurationLayer
         }
 
         var root = new ObjectNode(origin);
-        root.Assign([ReferenceConfiguration.RootKey], origin, NodeOf(section, ReferenceConfiguration.Values));
+        root.Assign([ReferenceConfiguration.RootKey], origin, ToNode(section, ReferenceConfiguration.Values));
         return root;
     }
 
-    private static IConfigurationSection SectionOf(IConfiguration configuration) =>
+    private static IConfigurationSection GetRootSection(IConfiguration configuration) =>
         configuration is IConfigurationSection section
         && section.Key.Equals(ReferenceConfiguration.RootKey, StringComparison.OrdinalIgnoreCase)
             ? section
             : configuration.GetSection(ReferenceConfiguration.RootKey);
 
-    private static HoconNode NodeOf(IConfigurationSection section, HoconObject? reference)
+    private static HoconNode ToNode(IConfigurationSection section, HoconObject? reference)
     {
         var origin = new Origin($"configuration {section.Path}", 0);
         var children = section.GetChildren().ToArray();
@@ -45,12 +45,12 @@ internal static class ConfigurationLayer
         var node = new ObjectNode(origin);
         foreach (var child in children)
         {
-            var key = KnownKey(child.Key, reference);
+            var key = NormalizeKey(child.Key, reference);
             var inner = reference?.Fields.GetValueOrDefault(key)?.Value as HoconObject;
 
             // An empty object appears as a key without a value. Skip it, so that it does not replace the defaults.
             if (inner is not null && string.IsNullOrEmpty(child.Value) && !child.GetChildren().Any()) continue;
-            node.Assign([key], new Origin($"configuration {child.Path}", 0), NodeOf(child, inner));
+            node.Assign([key], new Origin($"configuration {child.Path}", 0), ToNode(child, inner));
         }
 
         return node;
@@ -60,6 +60,6 @@ internal static class ConfigurationLayer
     /// Returns the key with the casing used in reference.conf. HOCON keys are case-sensitive, but IConfiguration keys are not, and
     /// environment variables are often uppercase.
     /// </summary>
-    private static string KnownKey(string key, HoconObject? reference) =>
+    private static string NormalizeKey(string key, HoconObject? reference) =>
         reference?.Fields.Keys.FirstOrDefault(known => known.Equals(key, StringComparison.OrdinalIgnoreCase)) ?? key;
 }

@@ -21,7 +21,7 @@ internal static class ConstantElectionReader
         ["port"] = VotingMetric.Port,
     };
 
-    private static readonly Dictionary<string, OnMinority> Minorities = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, OnMinority> MinorityActions = new(StringComparer.OrdinalIgnoreCase)
     {
         ["exit"] = OnMinority.Exit,
         ["wait"] = OnMinority.Wait,
@@ -39,7 +39,7 @@ internal static class ConstantElectionReader
             DiscoveryWindow = section.Duration("discovery-window", TimeSpan.Zero, TimeSpan.FromMinutes(10)),
             StopActing = section.Duration("stop-acting", TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)),
             Lost = section.Duration("lost", TimeSpan.FromMilliseconds(20), TimeSpan.FromMinutes(2)),
-            OnMinority = section.Choice("on-minority", Minorities),
+            OnMinority = section.Choice("on-minority", MinorityActions),
         };
         if (options.StopActing < options.Heartbeat * 2)
         {
@@ -115,8 +115,8 @@ internal static class ConstantElectionReader
     }
 
     /// <summary>Creates an error for two conflicting keys, located at the key that the user set.</summary>
-    private static ConfigurationException Conflict(SettingsSection section, string one, string other, string problem) =>
-        section.Error(section.IsGiven(one) || !section.IsGiven(other) ? one : other, problem);
+    private static ConfigurationException Conflict(SettingsSection section, string key, string otherKey, string problem) =>
+        section.Error(section.IsSet(key) || !section.IsSet(otherKey) ? key : otherKey, problem);
 
     private static string Ms(TimeSpan time) => $"{time.TotalMilliseconds}ms";
 }

@@ -39,17 +39,17 @@ internal static class LoggingReader
     {
         return new CategoryLevels
         {
-            Node = LevelOf("node"),
-            Election = LevelOf("election"),
-            Storage = LevelOf("storage"),
-            Transport = LevelOf("transport"),
-            Roles = LevelOf("roles"),
-            Server = LevelOf("server"),
-            Process = LevelOf("process"),
-            Http = LevelOf("http"),
+            Node = ReadLevel("node"),
+            Election = ReadLevel("election"),
+            Storage = ReadLevel("storage"),
+            Transport = ReadLevel("transport"),
+            Roles = ReadLevel("roles"),
+            Server = ReadLevel("server"),
+            Process = ReadLevel("process"),
+            Http = ReadLevel("http"),
         };
 
-        LogLevel? LevelOf(string room) => section.OptionalText(room) is null ? null : section.Choice(room, Levels);
+        LogLevel? ReadLevel(string category) => section.OptionalText(category) is null ? null : section.Choice(category, Levels);
     }
 
     /// <summary>Reads <c>logging.file</c>. A string value is shorthand for <c>logging.file.path</c>.</summary>
@@ -66,9 +66,9 @@ internal static class LoggingReader
         }
 
         var file = section.Section("file");
-        return file.OptionalText("path") is not { } named ? null : new LogFileOptions
+        return file.OptionalText("path") is not { } filePath ? null : new LogFileOptions
         {
-            Path = named,
+            Path = filePath,
             Format = file.Choice("format", Formats),
             SizeLimitBytes = file.Size("size-limit", 64 * KiB, 16 * GiB),
             Keep = file.Count("keep", 1, 10_000),

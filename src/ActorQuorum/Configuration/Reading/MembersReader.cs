@@ -13,7 +13,7 @@ internal static class MembersReader
 
     private const int MaxHostLength = 253;
 
-    public static bool HasSome(SettingsSection cluster) => cluster.Field("members").Value is not HoconObject { Fields.Count: 0 };
+    public static bool HasMembers(SettingsSection cluster) => cluster.Field("members").Value is not HoconObject { Fields.Count: 0 };
 
     public static IReadOnlyList<MemberOptions> Read(SettingsSection cluster)
     {
@@ -29,8 +29,8 @@ internal static class MembersReader
                 $"has {members.Fields.Count} members, but at most {MaxMembers} are allowed, because each write waits for a majority.");
         }
 
-        var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        return [.. members.Fields.Select(m => Read(m.Key, m.Value, taken)).OrderBy(m => m.Name, StringComparer.Ordinal)];
+        var usedAddresses = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        return [.. members.Fields.Select(m => Read(m.Key, m.Value, usedAddresses)).OrderBy(m => m.Name, StringComparer.Ordinal)];
     }
 
     /// <summary>Returns an error message, or null if the name is valid. Names must be safe to use in paths and addresses.</summary>
@@ -41,15 +41,15 @@ internal static class MembersReader
             ? null
             : $"must have 1 to {MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', but is \"{text}\".";
 
-    private static MemberOptions Read(string name, HoconField member, Dictionary<string, string> taken)
+    private static MemberOptions Read(string name, HoconField member, Dictionary<string, string> usedAddresses)
     {
-        if (ValidateName(name) is { } why) throw member.KeyOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {why}");
+        if (ValidateName(name) is { } reason) throw member.KeyOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
         var path = $"{UnknownKeyCheck.Members}.{name}";
         if (member.Value is not HoconObject fields)
             throw member.KeyOrigin.Error($"{path} must be an object with peer and client, but is {member.Value.Describe()}.");
-        return new MemberOptions(name, Address("peer"), Address("client"));
+        return new MemberOptions(name, ReadAddress("peer"), ReadAddress("client"));
 
-        string Address(string key)
+        string ReadAddress(string key)
         {
             if (!fields.Fields.TryGetValue(key, out var field))
                 throw member.KeyOrigin.Error($"{path}.{key} is missing: write {key} = \"host:port\".");
@@ -60,10 +60,10 @@ internal static class MembersReader
                     + $"but is {field.Value.Describe()}.");
             }
 
-            if (!taken.TryAdd(scalar.Text, $"{path}.{key}"))
+            if (!usedAddresses.TryAdd(scalar.Text, $"{path}.{key}"))
             {
                 throw field.KeyOrigin.Error(
-                    $"{path}.{key} is \"{scalar.Text}\", which is also the value of {taken[scalar.Text]}: "
+                    $"{path}.{key} is \"{scalar.Text}\", which is also the value of {usedAddresses[scalar.Text]}: "
                     + "each address needs its own host or port.");
             }
 

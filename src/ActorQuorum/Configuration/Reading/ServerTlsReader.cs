@@ -18,12 +18,12 @@ internal static class ServerTlsReader
         if (certificate is null)
         {
             // A user who sets any other TLS key expects encryption, so fail rather than silently serve plaintext.
-            string[] texts = ["key", "password", "authority"];
-            var useless = texts.FirstOrDefault(key => section.OptionalText(key) is not null)
+            string[] textKeys = ["key", "password", "authority"];
+            var ineffectiveKey = textKeys.FirstOrDefault(key => section.OptionalText(key) is not null)
                 ?? (mode != ClientCertificates.Off ? "client-certificates" : allowsPlain ? "allow-plain" : null);
-            return useless is null
+            return ineffectiveKey is null
                 ? null
-                : throw section.Error(useless, "has no effect without a certificate: set server.tls.certificate.");
+                : throw section.Error(ineffectiveKey, "has no effect without a certificate: set server.tls.certificate.");
         }
 
         if (mode != ClientCertificates.Off && authority is null)

@@ -67,7 +67,7 @@ internal static class SettingsReader
         if (heartbeat * 2 > timeout)
         {
             throw section.Error(
-                section.IsGiven("heartbeat") ? "heartbeat" : "timeout",
+                section.IsSet("heartbeat") ? "heartbeat" : "timeout",
                 $"is invalid: the heartbeat of {heartbeat.TotalMilliseconds}ms must be at most half of the timeout of "
                 + $"{timeout.TotalMilliseconds}ms, or a single lost heartbeat would depose the leader.");
         }
@@ -101,7 +101,7 @@ internal static class SettingsReader
         if (limits.FrameSizeBytes >= limits.RequestSizeBytes + limits.AppendSizeBytes) return limits;
         string[] keys = ["frame-size", "request-size", "append-size"];
         throw section.Error(
-            keys.FirstOrDefault(section.IsGiven) ?? keys[0],
+            keys.FirstOrDefault(section.IsSet) ?? keys[0],
             $"is invalid: limits.frame-size ({limits.FrameSizeBytes} bytes) must be at least limits.request-size "
             + $"({limits.RequestSizeBytes}) and limits.append-size ({limits.AppendSizeBytes}) together, "
             + "because a frame can contain a full AppendEntries and one more command.");
@@ -123,7 +123,7 @@ internal static class SettingsReader
         };
 
         // Leave 1 KiB of the frame for the message header. The default chunk size is reduced to fit, but an explicit size is not.
-        if (!section.IsGiven("chunk-size"))
+        if (!section.IsSet("chunk-size"))
             return snapshot with { ChunkSizeBytes = (int)Math.Min(snapshot.ChunkSizeBytes, frameBytes - KiB) };
         return snapshot.ChunkSizeBytes <= frameBytes - KiB
             ? snapshot

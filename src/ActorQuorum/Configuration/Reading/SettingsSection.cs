@@ -5,9 +5,9 @@ namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
 /// Reads one configuration object. Each getter validates the type and range of a value. Keys that are missing from
-/// <paramref name="given"/> are read from <paramref name="reference"/>.
+/// <paramref name="values"/> are read from <paramref name="reference"/>.
 /// </summary>
-internal sealed class SettingsSection(string path, HoconObject given, HoconObject reference, Origin fallback)
+internal sealed class SettingsSection(string path, HoconObject values, HoconObject reference, Origin fallback)
 {
     private static readonly Dictionary<string, bool> Flags = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -19,31 +19,31 @@ internal sealed class SettingsSection(string path, HoconObject given, HoconObjec
         ["no"] = false,
     };
 
-    public string PathOf(string key) => path.Length == 0 ? key : $"{path}.{key}";
+    public string GetPath(string key) => path.Length == 0 ? key : $"{path}.{key}";
 
-    public HoconField Field(string key) => given.Fields.GetValueOrDefault(key) ?? reference.Fields[key];
+    public HoconField Field(string key) => values.Fields.GetValueOrDefault(key) ?? reference.Fields[key];
 
-    public bool IsGiven(string key) => Field(key).KeyOrigin.File != ReferenceConfiguration.Name;
+    public bool IsSet(string key) => Field(key).KeyOrigin.File != ReferenceConfiguration.Name;
 
     public bool IsNull(string key) => Field(key).Value is HoconScalar { Kind: ScalarKind.Null };
 
     /// <summary>Creates an error for a key. If the user did not set the key, the error points to the enclosing object.</summary>
     public ConfigurationException Error(string key, string problem)
     {
-        var origin = IsGiven(key) ? Field(key).KeyOrigin : fallback;
-        return origin.Error($"{PathOf(key)} {problem}");
+        var origin = IsSet(key) ? Field(key).KeyOrigin : fallback;
+        return origin.Error($"{GetPath(key)} {problem}");
     }
 
     public SettingsSection Section(string key)
     {
         var field = Field(key);
         return field.Value is HoconObject o
-            ? new SettingsSection(PathOf(key), o, (HoconObject)reference.Fields[key].Value, fallback)
-            : throw Error(key, $"must be an object, {PathOf(key)} {{ … }}, but is {field.Value.Describe()}.");
+            ? new SettingsSection(GetPath(key), o, (HoconObject)reference.Fields[key].Value, fallback)
+            : throw Error(key, $"must be an object, {GetPath(key)} {{ … }}, but is {field.Value.Describe()}.");
     }
 
     public string Text(string key) => OptionalText(key)
-        ?? throw Error(key, IsGiven(key) ? "must not be null: remove the key to use its default." : "is missing: it has no default.");
+        ?? throw Error(key, IsSet(key) ? "must not be null: remove the key to use its default." : "is missing: it has no default.");
 
     public string? OptionalText(string key) => Field(key).Value switch
     {
@@ -76,27 +76,27 @@ internal sealed class SettingsSection(string path, HoconObject given, HoconObjec
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
     {
         var value = Field(key).Value;
-        if (!HoconUnits.TryParseDuration(Amount(value), out var duration))
+        if (!HoconUnits.TryParseDuration(GetNumberText(value), out var duration))
             throw Error(key, $"must be a duration such as 50ms, 7s or 2m, but is {value.Describe()}.");
         return duration >= min && duration <= max
             ? duration
-            : throw Error(key, $"must be from {Show(min)} to {Show(max)}, but is {value.Describe()}.");
+            : throw Error(key, $"must be from {FormatDuration(min)} to {FormatDuration(max)}, but is {value.Describe()}.");
     }
 
     public long Size(string key, long min, long max)
     {
         var value = Field(key).Value;
-        if (!HoconUnits.TryParseSize(Amount(value), out var sizeBytes))
+        if (!HoconUnits.TryParseSize(GetNumberText(value), out var sizeBytes))
             throw Error(key, $"must be a size such as 512KiB, 64MiB or 1GiB, but is {value.Describe()}.");
         return sizeBytes >= min && sizeBytes <= max
             ? sizeBytes
-            : throw Error(key, $"must be from {ShowSize(min)} to {ShowSize(max)}, but is {value.Describe()}.");
+            : throw Error(key, $"must be from {FormatSize(min)} to {FormatSize(max)}, but is {value.Describe()}.");
     }
 
     public int Count(string key, int min, int max)
     {
         var value = Field(key).Value;
-        if (!decimal.TryParse(Amount(value), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        if (!decimal.TryParse(GetNumberText(value), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
             || number != decimal.Truncate(number))
         {
             throw Error(key, $"must be a whole number, but is {value.Describe()}.");
@@ -116,17 +116,17 @@ internal sealed class SettingsSection(string path, HoconObject given, HoconObjec
     public bool Flag(string key) => Choice(key, Flags);
 
     /// <summary>Returns the text of a number, or of a string that may contain one. Returns "" for other values.</summary>
-    private static string Amount(HoconValue value) =>
+    private static string GetNumberText(HoconValue value) =>
         value is HoconScalar { Kind: ScalarKind.Number or ScalarKind.String } scalar ? scalar.Text : "";
 
-    private static string Show(TimeSpan duration) => duration switch
+    private static string FormatDuration(TimeSpan duration) => duration switch
     {
         { TotalMinutes: >= 1 } => $"{duration.TotalMinutes}m",
         { TotalSeconds: >= 1 } => $"{duration.TotalSeconds}s",
         _ => $"{duration.TotalMilliseconds}ms",
     };
 
-    private static string ShowSize(long sizeBytes)
+    private static string FormatSize(long sizeBytes)
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
         var unit = 0;

@@ -10,8 +10,8 @@ internal static class Spelling
     public static string? Nearest(string path, IEnumerable<string> known)
     {
         if (path.Length > MaxLength) return null;
-        var nearest = known.MinBy(k => Between(path, k));
-        return nearest is not null && Between(path, nearest) <= Tolerance(LastOf(path).Length) ? nearest : null;
+        var nearest = known.MinBy(k => GetDistance(path, k));
+        return nearest is not null && GetDistance(path, nearest) <= Tolerance(GetLastKey(path).Length) ? nearest : null;
     }
 
     /// <summary>
@@ -19,17 +19,17 @@ internal static class Spelling
     /// </summary>
     private static int Tolerance(int length) => length <= 3 ? 1 : Math.Max(2, length / 3);
 
-    private static int Between(string path, string known)
+    private static int GetDistance(string path, string known)
     {
         // The right key in the wrong section is a better match than a misspelled key, unless only one letter is wrong.
-        var isSameKey = string.Equals(LastOf(path), LastOf(known), StringComparison.OrdinalIgnoreCase);
-        var distance = Edits(path.ToLowerInvariant(), known.ToLowerInvariant());
+        var isSameKey = string.Equals(GetLastKey(path), GetLastKey(known), StringComparison.OrdinalIgnoreCase);
+        var distance = GetEditDistance(path.ToLowerInvariant(), known.ToLowerInvariant());
         return isSameKey ? Math.Min(distance, 1) : distance;
     }
 
-    private static string LastOf(string path) => path[(path.LastIndexOf('.') + 1)..];
+    private static string GetLastKey(string path) => path[(path.LastIndexOf('.') + 1)..];
 
-    private static int Edits(string a, string b)
+    private static int GetEditDistance(string a, string b)
     {
         var row = Enumerable.Range(0, b.Length + 1).ToArray();
         for (var i = 1; i <= a.Length; i++)

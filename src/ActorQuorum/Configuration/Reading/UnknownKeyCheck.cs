@@ -7,17 +7,17 @@ internal static class UnknownKeyCheck
 {
     public const string Members = "cluster.members";
 
-    private static readonly string[] KeysOfMember = ["peer", "client"];
+    private static readonly string[] MemberKeys = ["peer", "client"];
 
-    public static void Check(HoconObject given) => Check("", given, ReferenceConfiguration.Values);
+    public static void Check(HoconObject values) => Check("", values, ReferenceConfiguration.Values);
 
-    private static void Check(string path, HoconObject given, HoconObject reference)
+    private static void Check(string path, HoconObject values, HoconObject reference)
     {
-        foreach (var (key, field) in given.Fields)
+        foreach (var (key, field) in values.Fields)
         {
             var full = Join(path, key);
             if (!reference.Fields.TryGetValue(key, out var known))
-                throw field.KeyOrigin.Error(Unknown(full, path, reference.Fields.Keys, [.. PathsOf("", ReferenceConfiguration.Values)]));
+                throw field.KeyOrigin.Error(FormatError(full, path, reference.Fields.Keys, [.. GetPaths("", ReferenceConfiguration.Values)]));
             if (field.Value is not HoconObject inner) continue;
             if (full == Members) CheckMembers(inner);
             else if (known.Value is HoconObject innerReference) Check(full, inner, innerReference);
@@ -32,22 +32,22 @@ internal static class UnknownKeyCheck
             var path = Join(Members, name);
             foreach (var (key, field) in fields.Fields)
             {
-                if (KeysOfMember.Contains(key)) continue;
-                throw field.KeyOrigin.Error(Unknown(Join(path, key), path, KeysOfMember, [.. KeysOfMember.Select(k => Join(path, k))]));
+                if (MemberKeys.Contains(key)) continue;
+                throw field.KeyOrigin.Error(FormatError(Join(path, key), path, MemberKeys, [.. MemberKeys.Select(k => Join(path, k))]));
             }
         }
     }
 
-    private static string Unknown(string full, string path, IEnumerable<string> siblings, IReadOnlyList<string> known)
+    private static string FormatError(string full, string path, IEnumerable<string> siblings, IReadOnlyList<string> known)
     {
-        var place = path.Length == 0 ? ReferenceConfiguration.RootKey : path;
+        var section = path.Length == 0 ? ReferenceConfiguration.RootKey : path;
         return Spelling.Nearest(full, known) is { } nearest
             ? $"unknown key '{full}'; did you mean '{nearest}'?"
-            : $"unknown key '{full}'; the keys of {place} are {string.Join(", ", siblings)}.";
+            : $"unknown key '{full}'; the keys of {section} are {string.Join(", ", siblings)}.";
     }
 
-    private static IEnumerable<string> PathsOf(string path, HoconObject reference) => reference.Fields.SelectMany(f =>
-        f.Value.Value is HoconObject inner ? PathsOf(Join(path, f.Key), inner).Prepend(Join(path, f.Key)) : [Join(path, f.Key)]);
+    private static IEnumerable<string> GetPaths(string path, HoconObject reference) => reference.Fields.SelectMany(f =>
+        f.Value.Value is HoconObject inner ? GetPaths(Join(path, f.Key), inner).Prepend(Join(path, f.Key)) : [Join(path, f.Key)]);
 
     private static string Join(string path, string key) => path.Length == 0 ? key : $"{path}.{key}";
 }

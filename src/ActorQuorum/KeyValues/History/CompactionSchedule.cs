@@ -14,29 +14,29 @@ internal sealed class CompactionSchedule(CompactionOptions options)
     /// <summary>The revision of an empty store.</summary>
     private const long FirstRevision = 1;
 
-    private readonly Queue<(TimeSpan At, long Revision)> _past = [];
-    private TimeSpan _nextNote;
-    private long _noted = FirstRevision;
-    private long _aged = FirstRevision;
+    private readonly Queue<(TimeSpan At, long Revision)> _samples = [];
+    private TimeSpan _nextSampleAt;
+    private long _sampledRevision = FirstRevision;
+    private long _expiredRevision = FirstRevision;
 
     /// <summary>Returns the revision to compact, or null. Call this method periodically on every node, including followers.</summary>
     public long? Find(TimeSpan now, long revision, long compacted)
     {
-        if (options.MaxAge is { } maxAge) NoteAge(now, revision, maxAge);
-        var due = _aged;
-        if (options.MaxRevisions is { } most && revision - Math.Max(compacted, FirstRevision) > most + (most / Steps))
-            due = Math.Max(due, revision - most);
+        if (options.MaxAge is { } maxAge) UpdateSamples(now, revision, maxAge);
+        var due = _expiredRevision;
+        if (options.MaxRevisions is { } maxRevisions && revision - Math.Max(compacted, FirstRevision) > maxRevisions + (maxRevisions / Steps))
+            due = Math.Max(due, revision - maxRevisions);
         return due > Math.Max(compacted, FirstRevision) ? due : null;
     }
 
-    private void NoteAge(TimeSpan now, long revision, TimeSpan maxAge)
+    private void UpdateSamples(TimeSpan now, long revision, TimeSpan maxAge)
     {
-        if (revision > _noted && now >= _nextNote)
+        if (revision > _sampledRevision && now >= _nextSampleAt)
         {
-            _past.Enqueue((now, revision));
-            (_noted, _nextNote) = (revision, now + (maxAge / Steps));
+            _samples.Enqueue((now, revision));
+            (_sampledRevision, _nextSampleAt) = (revision, now + (maxAge / Steps));
         }
 
-        while (_past.TryPeek(out var oldest) && now - oldest.At >= maxAge) _aged = _past.Dequeue().Revision;
+        while (_samples.TryPeek(out var oldest) && now - oldest.At >= maxAge) _expiredRevision = _samples.Dequeue().Revision;
     }
 }

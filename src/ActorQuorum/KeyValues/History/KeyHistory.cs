@@ -10,15 +10,15 @@ internal sealed class KeyHistory
     private const int VersionBytes = 100;
 
     /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
-    private readonly List<KeyVersion> _open = [];
+    private readonly List<KeyVersion> _pending = [];
     private bool _isInOrder = true;
-    private int _closed;
+    private int _appendedCount;
 
     // A linked list of arrays, because a single array would be copied when it grows.
-    private HistoryPiece _first;
-    private HistoryPiece _last;
-    private HistoryPiece _recent;
-    private int _taken;
+    private HistoryChunk _first;
+    private HistoryChunk _last;
+    private HistoryChunk _recent;
+    private int _removedCount;
     private long _addedBytes;
     private long _revision = 1;
     private long _oldest = CompactedRevision.None;
@@ -46,13 +46,13 @@ internal sealed class KeyHistory
     /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
     public void Add(KeyVersion version)
     {
-        if (_open.Count > 0 && _open[0].ModRevision < version.ModRevision)
+        if (_pending.Count > 0 && _pending[0].ModRevision < version.ModRevision)
         {
             Close();
         }
 
-        _isInOrder = _isInOrder && (_open.Count == 0 || _open[^1].Key.AsSpan().SequenceCompareTo(version.Key) < 0);
-        _open.Add(version);
+        _isInOrder = _isInOrder && (_pending.Count == 0 || _pending[^1].Key.AsSpan().SequenceCompareTo(version.Key) < 0);
+        _pending.Add(version);
     }
 
     /// <summary>Removes the versions of the revision in progress.</summary>
@@ -65,27 +65,27 @@ internal sealed class KeyHistory
     /// <returns>True when the revision is complete.</returns>
     public bool Close(int limit)
     {
-        if (_open.Count == 0)
+        if (_pending.Count == 0)
         {
             return true;
         }
 
         if (!_isInOrder)
         {
-            PutInOrder();
+            SortPending();
         }
 
-        for (; _closed < _open.Count; _closed++, limit--)
+        for (; _appendedCount < _pending.Count; _appendedCount++, limit--)
         {
             if (limit == 0)
             {
                 return false;
             }
 
-            Append(_open[_closed]);
+            Append(_pending[_appendedCount]);
         }
 
-        Volatile.Write(ref _revision, _open[0].ModRevision);
+        Volatile.Write(ref _revision, _pending[0].ModRevision);
         Clear();
         return true;
     }
@@ -99,7 +99,7 @@ internal sealed class KeyHistory
     /// </summary>
     public long FindRecent(long sizeBytes)
     {
-        while (_recent.Next is { } next && _addedBytes - next.AddedBytes >= sizeBytes)
+        while (_recent.Next is { } next && _addedBytes - next.PrecedingBytes >= sizeBytes)
         {
             _recent = next;
         }
@@ -111,29 +111,29 @@ internal sealed class KeyHistory
     /// Returns the first revision of the longest tail of the history that fits into <paramref name="sizeBytes"/>, or the latest
     /// revision if nothing fits. Only the writing thread may call this method.
     /// </summary>
-    public long FindLatest(long sizeBytes)
+    public long FindOldestWithin(long sizeBytes)
     {
-        var piece = _last;
-        while (piece.Previous is { } previous && _addedBytes - piece.AddedBytes <= sizeBytes)
+        var chunk = _last;
+        while (chunk.Previous is { } previous && _addedBytes - chunk.PrecedingBytes <= sizeBytes)
         {
-            piece = previous;
+            chunk = previous;
         }
 
-        var bytes = _addedBytes - (piece.Next?.AddedBytes ?? _addedBytes);
-        for (var at = piece.Count - 1; at >= 0 && piece.Versions[at] is { } version; at--)
+        var bytes = _addedBytes - (chunk.Next?.PrecedingBytes ?? _addedBytes);
+        for (var at = chunk.Count - 1; at >= 0 && chunk.Versions[at] is { } version; at--)
         {
-            bytes += SizeOf(version);
+            bytes += GetSize(version);
             if (bytes > sizeBytes)
             {
                 return Math.Min(version.ModRevision + 1, _revision);
             }
         }
 
-        return Math.Max(_oldest, piece.FirstRevision);
+        return Math.Max(_oldest, chunk.FirstRevision);
     }
 
     /// <summary>Makes the revisions below <paramref name="oldest"/> unreadable. Readers see this before any version is removed.</summary>
-    public void Forget(long oldest)
+    public void CompactTo(long oldest)
     {
         Close();
         if (oldest > _oldest)
@@ -143,76 +143,76 @@ internal sealed class KeyHistory
     }
 
     /// <summary>Removes and returns the oldest version below <see cref="Oldest"/>. Returns null if there is none.</summary>
-    public KeyVersion? TakeForgotten()
+    public KeyVersion? TakeCompacted()
     {
-        if (_taken == HistoryPiece.Length && _first.Next is { } next)
+        if (_removedCount == HistoryChunk.Length && _first.Next is { } next)
         {
             next.Previous = null;
             _recent = _recent == _first ? next : _recent;
-            (_first, _taken) = (next, 0);
+            (_first, _removedCount) = (next, 0);
         }
 
-        if (_taken == _first.Count || _first.Versions[_taken] is not { } version || version.ModRevision >= _oldest)
+        if (_removedCount == _first.Count || _first.Versions[_removedCount] is not { } version || version.ModRevision >= _oldest)
         {
             return null;
         }
 
-        Volatile.Write(ref _first.Versions[_taken++], null);
+        Volatile.Write(ref _first.Versions[_removedCount++], null);
         return version;
     }
 
-    private void PutInOrder()
+    private void SortPending()
     {
         var latest = new SortedDictionary<byte[], KeyVersion>(KeyOrder.Instance);
-        foreach (var version in _open)
+        foreach (var version in _pending)
         {
             latest[version.Key] = version;
         }
 
-        _open.Clear();
-        _open.AddRange(latest.Values);
+        _pending.Clear();
+        _pending.AddRange(latest.Values);
         _isInOrder = true;
     }
 
     private void Clear()
     {
-        _open.Clear();
-        (_isInOrder, _closed) = (true, 0);
+        _pending.Clear();
+        (_isInOrder, _appendedCount) = (true, 0);
     }
 
     private void Append(KeyVersion version)
     {
-        if (_last.Count == HistoryPiece.Length)
+        if (_last.Count == HistoryChunk.Length)
         {
-            var next = new HistoryPiece(_last, version.ModRevision, _addedBytes);
+            var next = new HistoryChunk(_last, version.ModRevision, _addedBytes);
             _last.Next = next;
             Volatile.Write(ref _last, next);
         }
 
         _last.Versions[_last.Count] = version;
         _last.Count++;
-        _addedBytes += SizeOf(version);
+        _addedBytes += GetSize(version);
     }
 
-    private static long SizeOf(KeyVersion version) => VersionBytes + version.Key.Length + version.Value.Length;
+    private static long GetSize(KeyVersion version) => VersionBytes + version.Key.Length + version.Value.Length;
 
     /// <summary>Reads the history on any thread. It stops early if a concurrent compaction has removed the next version.</summary>
     internal struct Reader
     {
-        private HistoryPiece _piece;
+        private HistoryChunk _chunk;
         private int _next;
 
         /// <summary>Starts at the first version at or after <paramref name="revision"/>.</summary>
         public Reader(KeyHistory history, long revision)
         {
             Latest = history.Revision;
-            _piece = Volatile.Read(ref history._last);
-            while (_piece.FirstRevision >= revision && _piece.Previous is { } previous)
+            _chunk = Volatile.Read(ref history._last);
+            while (_chunk.FirstRevision >= revision && _chunk.Previous is { } previous)
             {
-                _piece = previous;
+                _chunk = previous;
             }
 
-            _next = _piece.Search(revision);
+            _next = _chunk.Search(revision);
         }
 
         public long Latest { get; }
@@ -221,12 +221,12 @@ internal sealed class KeyHistory
 
         public bool MoveNext()
         {
-            if (_next == HistoryPiece.Length && _piece.Next is { } next)
+            if (_next == HistoryChunk.Length && _chunk.Next is { } next)
             {
-                (_piece, _next) = (next, 0);
+                (_chunk, _next) = (next, 0);
             }
 
-            if (_next >= _piece.Count || Volatile.Read(ref _piece.Versions[_next]) is not { } version || version.ModRevision > Latest)
+            if (_next >= _chunk.Count || Volatile.Read(ref _chunk.Versions[_next]) is not { } version || version.ModRevision > Latest)
             {
                 return false;
             }

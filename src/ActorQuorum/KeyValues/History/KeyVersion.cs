@@ -59,7 +59,7 @@ internal sealed class KeyVersion
         new(key, revision, createRevision, version, value, lease, null);
 
     /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
-    public void RestorePast(KeyVersion older) => _older = older;
+    public void LinkOlder(KeyVersion older) => _older = older;
 
     /// <summary>Returns the version of the key at <paramref name="revision"/>: this one, an older one, or null.</summary>
     public KeyVersion? At(long revision)
@@ -73,5 +73,5 @@ internal sealed class KeyVersion
         return version;
     }
 
-    public void Forget() => Volatile.Write(ref _older, null);
+    public void DropOlder() => Volatile.Write(ref _older, null);
 }

@@ -14,7 +14,7 @@ internal sealed class KeyIndex
     private int _live;
 
     /// <summary>How far <see cref="DropBeforeOldest"/> has read the versions of revision <see cref="_oldest"/>.</summary>
-    private KeyHistory.Reader _atOldest;
+    private KeyHistory.Reader _oldestReader;
     private long _oldest = long.MinValue;
 
     public KeyIndex()
@@ -27,7 +27,7 @@ internal sealed class KeyIndex
 
     public KeyHistory History { get; } = new();
 
-    public long Written { get; private set; }
+    public long VersionsWritten { get; private set; }
 
     public KeySizes Sizes { get; private set; }
 
@@ -68,12 +68,12 @@ internal sealed class KeyIndex
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long Drop(long compacted, long limit)
     {
-        History.Forget(compacted);
+        History.CompactTo(compacted);
         var dropped = 0L;
-        while (dropped < limit && History.TakeForgotten() is { } version)
+        while (dropped < limit && History.TakeCompacted() is { } version)
         {
             Sizes = Sizes.WithoutOlderThan(version);
-            version.Forget();
+            version.DropOlder();
             if (!version.IsLive && KeyRemoval.TryRemove(ref _root, version, _edition))
             {
                 Sizes = Sizes.Without(version);
@@ -92,12 +92,12 @@ internal sealed class KeyIndex
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long DropBeforeOldest(long limit)
     {
-        if (_oldest != History.Oldest) (_oldest, _atOldest) = (History.Oldest, History.ReadFrom(History.Oldest));
+        if (_oldest != History.Oldest) (_oldest, _oldestReader) = (History.Oldest, History.ReadFrom(History.Oldest));
         var dropped = 0L;
-        while (dropped < limit && _atOldest.MoveNext() && _atOldest.Current.ModRevision == _oldest)
+        while (dropped < limit && _oldestReader.MoveNext() && _oldestReader.Current.ModRevision == _oldest)
         {
-            Sizes = Sizes.WithoutOlderThan(_atOldest.Current);
-            _atOldest.Current.Forget();
+            Sizes = Sizes.WithoutOlderThan(_oldestReader.Current);
+            _oldestReader.Current.DropOlder();
             dropped++;
         }
 
@@ -107,12 +107,12 @@ internal sealed class KeyIndex
     private KeyVersion? Apply(Edit edit)
     {
         var root = Write(_root, ref edit, isRightmost: true);
-        History.Add(edit.Made!);
-        Written++;
+        History.Add(edit.NewVersion!);
+        VersionsWritten++;
         _live += edit.LiveDelta;
-        Sizes = Sizes.With(edit.Made!, edit.Previous);
-        var (leaseBefore, lease) = (edit.Previous?.Lease ?? 0, edit.Made!.Lease);
-        if (leaseBefore != lease) Leases = Leases.Move(edit.Made.Key, leaseBefore, lease);
+        Sizes = Sizes.With(edit.NewVersion!, edit.Previous);
+        var (leaseBefore, lease) = (edit.Previous?.Lease ?? 0, edit.NewVersion!.Lease);
+        if (leaseBefore != lease) Leases = Leases.Move(edit.NewVersion.Key, leaseBefore, lease);
         if (edit.Right is { } right)
         {
             var top = new IndexBranch(_edition);
@@ -130,78 +130,78 @@ internal sealed class KeyIndex
 
     private IndexLeaf WriteLeaf(IndexLeaf leaf, ref Edit edit, bool isRightmost)
     {
-        var own = leaf.Edition == _edition ? leaf : leaf.Copy(_edition);
-        var at = own.Search(edit.Key);
+        var writable = leaf.Edition == _edition ? leaf : leaf.Copy(_edition);
+        var at = writable.Search(edit.Key);
         if (at >= 0)
         {
-            ref var slot = ref own.Slots[at];
-            slot.Newest = edit.Next(slot.Key, slot.Newest);
-            return own;
+            ref var slot = ref writable.Slots[at];
+            slot.Newest = edit.CreateVersion(slot.Key, slot.Newest);
+            return writable;
         }
 
         at = ~at;
-        var ownKey = edit.Key.ToArray();
-        var inserted = new IndexSlot(ownKey, edit.Next(ownKey, null));
-        if (own.Count < IndexNode.Capacity)
+        var storedKey = edit.Key.ToArray();
+        var inserted = new IndexSlot(storedKey, edit.CreateVersion(storedKey, null));
+        if (writable.Count < IndexNode.Capacity)
         {
-            own.Insert(at, inserted);
-            return own;
+            writable.Insert(at, inserted);
+            return writable;
         }
 
-        var cut = CutOf(at, isRightmost);
-        var right = own.SplitOff(cut);
-        if (at > cut || cut == IndexNode.Capacity)
+        var splitIndex = GetSplitIndex(at, isRightmost);
+        var right = writable.SplitOff(splitIndex);
+        if (at > splitIndex || splitIndex == IndexNode.Capacity)
         {
-            right.Insert(at - cut, inserted);
+            right.Insert(at - splitIndex, inserted);
         }
         else
         {
-            own.Insert(at, inserted);
+            writable.Insert(at, inserted);
         }
 
         edit.Right = new IndexChild(right.Slots[0].Key, right, right.Live);
-        return own;
+        return writable;
     }
 
     private IndexBranch WriteBranch(IndexBranch branch, ref Edit edit, bool isRightmost)
     {
-        var own = branch.Edition == _edition ? branch : branch.Copy(_edition);
-        var at = own.Search(edit.Key);
-        ref var child = ref own.Children[at];
-        child.Node = Write(child.Node, ref edit, isRightmost && at == own.Count - 1);
+        var writable = branch.Edition == _edition ? branch : branch.Copy(_edition);
+        var at = writable.Search(edit.Key);
+        ref var child = ref writable.Children[at];
+        child.Node = Write(child.Node, ref edit, isRightmost && at == writable.Count - 1);
         child.Live += edit.LiveDelta;
         if (edit.Right is not { } sibling)
         {
-            return own;
+            return writable;
         }
 
         child.Live -= sibling.Live;
         edit.Right = null;
         at++;
-        if (own.Count < IndexNode.Capacity)
+        if (writable.Count < IndexNode.Capacity)
         {
-            own.Insert(at, sibling);
-            return own;
+            writable.Insert(at, sibling);
+            return writable;
         }
 
-        var cut = CutOf(at, isRightmost);
-        var right = own.SplitOff(cut);
-        if (at > cut || cut == IndexNode.Capacity)
+        var splitIndex = GetSplitIndex(at, isRightmost);
+        var right = writable.SplitOff(splitIndex);
+        if (at > splitIndex || splitIndex == IndexNode.Capacity)
         {
-            right.Insert(at - cut, sibling);
+            right.Insert(at - splitIndex, sibling);
         }
         else
         {
-            own.Insert(at, sibling);
+            writable.Insert(at, sibling);
         }
 
         edit.Right = new IndexChild(right.Children[0].LowKey, right, right.CountLive(right.Count));
-        return own;
+        return writable;
     }
 
     // At the right edge of the tree, a full node is not split in half, so keys in ascending order fill their nodes completely. Elsewhere,
     // repeated splits at the end of a node could leave many nodes with one key each.
-    private static int CutOf(int at, bool isRightmost) =>
+    private static int GetSplitIndex(int at, bool isRightmost) =>
         isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
 
     private ref struct Edit(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease, bool isDelete)
@@ -215,24 +215,24 @@ internal sealed class KeyIndex
 
         public KeyVersion? Previous { get; private set; }
 
-        public KeyVersion? Made { get; private set; }
+        public KeyVersion? NewVersion { get; private set; }
 
         public int LiveDelta { get; private set; }
 
         /// <summary>The right half of a split node, which the parent must insert.</summary>
         public IndexChild? Right { get; set; }
 
-        public KeyVersion Next(byte[] ownKey, KeyVersion? older)
+        public KeyVersion CreateVersion(byte[] storedKey, KeyVersion? older)
         {
             Previous = older;
             if (_isDelete)
             {
                 LiveDelta = older is { IsLive: true } ? -1 : throw new InvalidOperationException("Only a live key can be deleted.");
-                return Made = KeyVersion.Tombstone(ownKey, older, _revision);
+                return NewVersion = KeyVersion.Tombstone(storedKey, older, _revision);
             }
 
             LiveDelta = older is { IsLive: true } ? 0 : 1;
-            return Made = KeyVersion.Put(ownKey, older, _revision, _value, _lease);
+            return NewVersion = KeyVersion.Put(storedKey, older, _revision, _value, _lease);
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed class KeyIndexBuilder
 
         _leaf.Insert(_leaf.Count, new IndexSlot(key, newest));
         Live += newest.IsLive ? 1 : 0;
-        Count(newest);
+        AddSizes(newest);
     }
 
     /// <summary>Returns the root. No keys can be added afterwards.</summary>
@@ -32,14 +32,14 @@ internal sealed class KeyIndexBuilder
         var level = _leaves;
         while (level.Count > 1)
         {
-            level = Over(level);
+            level = BuildParentLevel(level);
         }
 
         return level[0].Node;
     }
 
     /// <summary>Adds the sizes of a key's versions, oldest first.</summary>
-    private void Count(KeyVersion newest)
+    private void AddSizes(KeyVersion newest)
     {
         if (newest.Older is null)
         {
@@ -59,7 +59,7 @@ internal sealed class KeyIndexBuilder
         }
     }
 
-    private static List<IndexChild> Over(List<IndexChild> nodes)
+    private static List<IndexChild> BuildParentLevel(List<IndexChild> nodes)
     {
         var branches = new List<IndexChild>((nodes.Count / IndexNode.Capacity) + 1);
         for (var from = 0; from < nodes.Count; from += IndexNode.Capacity)

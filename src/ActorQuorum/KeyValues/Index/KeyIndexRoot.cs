@@ -48,14 +48,14 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>Returns all keys in ascending order, including deleted ones that have not been removed yet.</summary>
     public IEnumerable<IndexSlot> All()
     {
-        var waiting = new Stack<IndexNode>([Node]);
-        while (waiting.TryPop(out var node))
+        var pending = new Stack<IndexNode>([Node]);
+        while (pending.TryPop(out var node))
         {
             if (node is IndexBranch branch)
             {
                 for (var i = branch.Count - 1; i >= 0; i--)
                 {
-                    waiting.Push(branch.Children[i].Node);
+                    pending.Push(branch.Children[i].Node);
                 }
 
                 continue;

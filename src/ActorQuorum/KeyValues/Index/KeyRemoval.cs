@@ -9,8 +9,8 @@ namespace ActorQuorum.KeyValues.Index;
 internal static class KeyRemoval
 {
     // Leave free space in a merged node, so that the next few puts do not split it again.
-    private const int SparseBelow = IndexNode.Capacity / 4;
-    private const int JoinedLimit = IndexNode.Capacity * 3 / 4;
+    private const int MergeThreshold = IndexNode.Capacity / 4;
+    private const int MaxMergedCount = IndexNode.Capacity * 3 / 4;
 
     /// <summary>Removes the key of a tombstone. Returns false if the key has since been re-created.</summary>
     public static bool TryRemove(ref IndexNode root, KeyVersion tombstone, long edition)
@@ -20,7 +20,7 @@ internal static class KeyRemoval
             return false;
         }
 
-        root = Without(root, tombstone.Key, edition);
+        root = Remove(root, tombstone.Key, edition);
         while (root is IndexBranch { Count: 1 } branch)
         {
             root = branch.Children[0].Node;
@@ -42,54 +42,54 @@ internal static class KeyRemoval
         return at >= 0 && ReferenceEquals(leaf.Slots[at].Newest, tombstone);
     }
 
-    private static IndexNode Without(IndexNode node, ReadOnlySpan<byte> key, long edition)
+    private static IndexNode Remove(IndexNode node, ReadOnlySpan<byte> key, long edition)
     {
         if (node is IndexLeaf leaf)
         {
-            var own = leaf.Edition == edition ? leaf : leaf.Copy(edition);
-            own.RemoveAt(own.Search(key));
-            return own;
+            var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+            writable.RemoveAt(writable.Search(key));
+            return writable;
         }
 
         var branch = (IndexBranch)node;
-        var ownBranch = branch.Edition == edition ? branch : branch.Copy(edition);
-        var at = ownBranch.Search(key);
-        ref var child = ref ownBranch.Children[at];
-        child.Node = Without(child.Node, key, edition);
+        var writableBranch = branch.Edition == edition ? branch : branch.Copy(edition);
+        var at = writableBranch.Search(key);
+        ref var child = ref writableBranch.Children[at];
+        child.Node = Remove(child.Node, key, edition);
         if (child.Node.Count == 0)
         {
-            ownBranch.RemoveAt(at);
+            writableBranch.RemoveAt(at);
         }
-        else if (child.Node.Count < SparseBelow && (at == 0 || !TryJoin(ownBranch, at - 1, edition)) && at + 1 < ownBranch.Count)
+        else if (child.Node.Count < MergeThreshold && (at == 0 || !TryMerge(writableBranch, at - 1, edition)) && at + 1 < writableBranch.Count)
         {
-            TryJoin(ownBranch, at, edition);
+            TryMerge(writableBranch, at, edition);
         }
 
-        return ownBranch;
+        return writableBranch;
     }
 
     // Merges a child with its right neighbour, unless the result would be too full.
-    private static bool TryJoin(IndexBranch branch, int at, long edition)
+    private static bool TryMerge(IndexBranch branch, int at, long edition)
     {
         ref var left = ref branch.Children[at];
         var right = branch.Children[at + 1];
-        if (left.Node.Count + right.Node.Count > JoinedLimit)
+        if (left.Node.Count + right.Node.Count > MaxMergedCount)
         {
             return false;
         }
 
         if (left.Node is IndexLeaf leaf)
         {
-            var own = leaf.Edition == edition ? leaf : leaf.Copy(edition);
-            own.Append((IndexLeaf)right.Node);
-            left.Node = own;
+            var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+            writable.Append((IndexLeaf)right.Node);
+            left.Node = writable;
         }
         else
         {
             var inner = (IndexBranch)left.Node;
-            var own = inner.Edition == edition ? inner : inner.Copy(edition);
-            own.Append((IndexBranch)right.Node, right.LowKey);
-            left.Node = own;
+            var writable = inner.Edition == edition ? inner : inner.Copy(edition);
+            writable.Append((IndexBranch)right.Node, right.LowKey);
+            left.Node = writable;
         }
 
         left.Live += right.Live;

@@ -3,9 +3,9 @@ using ActorQuorum.KeyValues.History;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>The memory usage of the keys in an index, maintained incrementally with each edit.</summary>
-/// <param name="HeldBytes">All keys with all their versions.</param>
+/// <param name="TotalBytes">All keys with all their versions.</param>
 /// <param name="LatestBytes">The live keys with their newest version. A compaction cannot free them.</param>
-internal readonly record struct KeySizes(long HeldBytes, long LatestBytes)
+internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 {
     /// <summary>The overhead per key: the array header and the slot in the tree.</summary>
     private const int KeyBytes = 50;
@@ -15,25 +15,25 @@ internal readonly record struct KeySizes(long HeldBytes, long LatestBytes)
 
     private const int LeasedKeyBytes = 70;
 
-    /// <summary>Adds the size of a new version. <paramref name="before"/> is null if the key is new to the index.</summary>
-    public KeySizes With(KeyVersion made, KeyVersion? before) => new(
-        HeldBytes + SizeOf(made) + (before is null ? SizeOf(made.Key) : 0),
-        LatestBytes + LatestSizeOf(made) - (before is null ? 0 : LatestSizeOf(before)));
+    /// <summary>Adds the size of a new version. <paramref name="previous"/> is null if the key is new to the index.</summary>
+    public KeySizes With(KeyVersion version, KeyVersion? previous) => new(
+        TotalBytes + GetSize(version) + (previous is null ? GetSize(version.Key) : 0),
+        LatestBytes + GetLiveSize(version) - (previous is null ? 0 : GetLiveSize(previous)));
 
     /// <summary>Subtracts the sizes of a version's predecessors. Call this method before unlinking them.</summary>
     public KeySizes WithoutOlderThan(KeyVersion version)
     {
-        var heldBytes = HeldBytes;
-        for (var older = version.Older; older is not null; older = older.Older) heldBytes -= SizeOf(older);
-        return this with { HeldBytes = heldBytes };
+        var totalBytes = TotalBytes;
+        for (var older = version.Older; older is not null; older = older.Older) totalBytes -= GetSize(older);
+        return this with { TotalBytes = totalBytes };
     }
 
     /// <summary>Subtracts the size of a removed key whose only remaining version is a tombstone.</summary>
-    public KeySizes Without(KeyVersion tombstone) => this with { HeldBytes = HeldBytes - SizeOf(tombstone) - SizeOf(tombstone.Key) };
+    public KeySizes Without(KeyVersion tombstone) => this with { TotalBytes = TotalBytes - GetSize(tombstone) - GetSize(tombstone.Key) };
 
-    private static long LatestSizeOf(KeyVersion version) => version.IsLive ? SizeOf(version) + SizeOf(version.Key) : 0;
+    private static long GetLiveSize(KeyVersion version) => version.IsLive ? GetSize(version) + GetSize(version.Key) : 0;
 
-    private static long SizeOf(byte[] key) => KeyBytes + key.Length;
+    private static long GetSize(byte[] key) => KeyBytes + key.Length;
 
-    private static long SizeOf(KeyVersion version) => VersionBytes + version.Value.Length + (version.Lease == 0 ? 0 : LeasedKeyBytes);
+    private static long GetSize(KeyVersion version) => VersionBytes + version.Value.Length + (version.Lease == 0 ? 0 : LeasedKeyBytes);
 }

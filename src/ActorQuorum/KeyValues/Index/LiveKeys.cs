@@ -75,7 +75,7 @@ internal ref struct LiveKeys
         while (_depth > 0)
         {
             var step = _path[--_depth];
-            if (FirstWanted(step.Branch, step.At + 1) is { } at)
+            if (FindChildToVisit(step.Branch, step.At + 1) is { } at)
             {
                 Descend(step.Branch, at);
                 return true;
@@ -92,7 +92,7 @@ internal ref struct LiveKeys
         while (node is IndexBranch inner)
         {
             // The subtree contains a key to visit, so at least one of its children does too.
-            at = FirstWanted(inner, 0)!.Value;
+            at = FindChildToVisit(inner, 0)!.Value;
             _path[_depth++] = new Step(inner, at);
             node = inner.Children[at].Node;
         }
@@ -101,7 +101,7 @@ internal ref struct LiveKeys
         _slot = 0;
     }
 
-    private readonly int? FirstWanted(IndexBranch branch, int from)
+    private readonly int? FindChildToVisit(IndexBranch branch, int from)
     {
         for (var i = from; i < branch.Count; i++)
         {

@@ -9,7 +9,7 @@ internal static class LeaseAnswers
     /// Encodes a LeaseGrant, LeaseKeepAlive or LeaseTimeToLive response. For LeaseTimeToLive, <paramref name="ttlSeconds"/> is the
     /// remaining time and <paramref name="grantedTtlSeconds"/> is the original TTL.
     /// </summary>
-    public static ReadOnlyMemory<byte> Of(long id, long ttlSeconds, long grantedTtlSeconds = 0)
+    public static ReadOnlyMemory<byte> Encode(long id, long ttlSeconds, long grantedTtlSeconds = 0)
     {
         var payload = new byte[
             WireWriter.NumberFieldSize((ulong)id)
@@ -28,8 +28,8 @@ internal static class LeaseAnswers
         var reader = new WireReader(payload.Span);
         while (reader.Next())
         {
-            if (reader.Tag == WireReader.TagOf(3, WireType.Varint)) ttl = reader.Number();
-            else if (reader.Tag == WireReader.TagOf(4, WireType.Varint)) granted = reader.Number();
+            if (reader.Tag == WireReader.MakeTag(3, WireType.Varint)) ttl = reader.Number();
+            else if (reader.Tag == WireReader.MakeTag(4, WireType.Varint)) granted = reader.Number();
             else reader.Skip();
         }
 
@@ -42,7 +42,7 @@ internal static class LeaseAnswers
         var reader = new WireReader(payload.Span);
         while (reader.Next())
         {
-            if (reader.Tag == WireReader.TagOf(5, WireType.Length)) keys.Add(new(reader.Bytes(payload)));
+            if (reader.Tag == WireReader.MakeTag(5, WireType.Length)) keys.Add(new(reader.Bytes(payload)));
             else reader.Skip();
         }
 
@@ -55,7 +55,7 @@ internal static class LeaseAnswers
         var reader = new WireReader(payload.Span);
         while (reader.Next())
         {
-            if (reader.Tag != WireReader.TagOf(2, WireType.Length))
+            if (reader.Tag != WireReader.MakeTag(2, WireType.Length))
             {
                 reader.Skip();
                 continue;
@@ -68,7 +68,7 @@ internal static class LeaseAnswers
         return ids;
     }
 
-    public static ReadOnlyMemory<byte> KeysOf(Lease lease)
+    public static ReadOnlyMemory<byte> EncodeKeys(Lease lease)
     {
         long size = 0;
         foreach (var key in lease.Keys) size += WireWriter.LengthFieldSize(key.Length);
@@ -78,7 +78,7 @@ internal static class LeaseAnswers
         return payload;
     }
 
-    public static ReadOnlyMemory<byte> All(LeaseTable leases)
+    public static ReadOnlyMemory<byte> EncodeIds(LeaseTable leases)
     {
         long size = 0;
         foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));

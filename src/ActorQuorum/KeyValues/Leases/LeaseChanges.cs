@@ -16,6 +16,6 @@ internal enum LeaseChangeKind
 internal readonly record struct LeaseChange(LeaseChangeKind Kind, long Id, long TtlSeconds);
 
 /// <summary>
-/// Lease changes in log order. If <paramref name="IsWhole"/> is true, the state was replaced and only the listed leases exist.
+/// Lease changes in log order. If <paramref name="ReplacesAll"/> is true, the state was replaced and only the listed leases exist.
 /// </summary>
-internal sealed record LeaseChanges(bool IsWhole, ImmutableArray<LeaseChange> Changes);
+internal sealed record LeaseChanges(bool ReplacesAll, ImmutableArray<LeaseChange> Changes);

@@ -21,7 +21,7 @@ internal enum LeaseState
 internal sealed class LeaseClock
 {
     /// <summary>Removed leases leave stale entries in the queue. At least this many are tolerated before the queue is rebuilt.</summary>
-    private const int MaxStale = 1000;
+    private const int MaxStaleEntries = 1000;
 
     /// <summary>
     /// Bounds the work per call. After an election, the queue entries of all leases with the same TTL become due together, even if
@@ -37,9 +37,9 @@ internal sealed class LeaseClock
     /// <summary>The number of queue entries, including those of leases that were removed.</summary>
     public int QueueLength => _queue.Count;
 
-    public void Follow(LeaseChanges changes, TimeSpan now)
+    public void Apply(LeaseChanges changes, TimeSpan now)
     {
-        if (changes.IsWhole)
+        if (changes.ReplacesAll)
         {
             _leases.Clear();
             _queue.Clear();
@@ -49,10 +49,10 @@ internal sealed class LeaseClock
         {
             if (kind == LeaseChangeKind.Removed) _leases.Remove(id);
             else if (kind == LeaseChangeKind.Granted) Start(_leases[id] = new(id, ttlSeconds), now);
-            else GiveBack([id]);
+            else CancelExpiry([id]);
         }
 
-        if (_queue.Count > MaxStale + (2 * _leases.Count)) Rebuild();
+        if (_queue.Count > MaxStaleEntries + (2 * _leases.Count)) Rebuild();
     }
 
     /// <summary>
@@ -87,7 +87,7 @@ internal sealed class LeaseClock
         var expired = ImmutableArray.CreateBuilder<long>();
         for (var entries = 0; entries < MaxEntriesPerCall && expired.Count < limit; entries++)
         {
-            if (!_queue.TryPeek(out var lease, out var queuedFor) || queuedFor > now) break;
+            if (!_queue.TryPeek(out var lease, out var queuedDeadline) || queuedDeadline > now) break;
             _queue.Dequeue();
             if (_leases.GetValueOrDefault(lease.Id) != lease) continue;
             if (lease.Deadline > now)
@@ -106,7 +106,7 @@ internal sealed class LeaseClock
     /// <summary>
     /// Makes expiring leases renewable again and requeues them. Call this method only if their removal is definitely not in the log.
     /// </summary>
-    public void GiveBack(ImmutableArray<long> ids)
+    public void CancelExpiry(ImmutableArray<long> ids)
     {
         foreach (var id in ids)
         {

@@ -22,10 +22,10 @@ internal struct LeaseFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out LeaseFields fields)
     {
         fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Refusal.NotAMessage;
+        return WireFields.TryRead(request, ref fields) ? null : Refusal.MalformedMessage;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {
@@ -68,7 +68,7 @@ internal static class LeaseRequests
         var buffer = new byte[size];
         var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
         foreach (var id in ids) writer.Number(1, id);
-        return Command.Seal(buffer, CommandKind.LeasesExpired, Caller.Process);
+        return Command.AddPrefix(buffer, CommandKind.LeasesExpired, Caller.Process);
     }
 
     /// <summary>Reads the ids of an <see cref="Expire"/> command. Returns false if the command is malformed.</summary>
@@ -78,7 +78,7 @@ internal static class LeaseRequests
         var reader = new WireReader(request.Span);
         while (reader.Next())
         {
-            if (reader.Tag == WireReader.TagOf(1, WireType.Varint)) ids.Add(reader.Number());
+            if (reader.Tag == WireReader.MakeTag(1, WireType.Varint)) ids.Add(reader.Number());
             else reader.Skip();
         }
 
@@ -91,6 +91,6 @@ internal static class LeaseRequests
         var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
         writer.Number(1, first);
         writer.Number(2, second);
-        return Command.Seal(buffer, kind, caller);
+        return Command.AddPrefix(buffer, kind, caller);
     }
 }

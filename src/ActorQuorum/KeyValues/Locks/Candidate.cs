@@ -20,15 +20,15 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     /// Builds the key NAME/LEASE, with the lease id in hexadecimal. This matches etcd's Go client, so both can compete for the same
     /// lock. A nonzero <paramref name="number"/> is appended, so that several candidates can share a lease.
     /// </summary>
-    public static ByteString KeyOf(ByteString name, long lease, long number = 0)
+    public static ByteString CreateKey(ByteString name, long lease, long number = 0)
     {
-        var last = number == 0
+        var suffix = number == 0
             ? string.Create(CultureInfo.InvariantCulture, $"{lease:x}")
             : string.Create(CultureInfo.InvariantCulture, $"{lease:x}-{number:x}");
-        return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(last)]);
+        return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(suffix)]);
     }
 
-    public static KeyInterval AllKeys(ByteString name) => new(Joined(name, Separator), Joined(name, Separator + 1));
+    public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
 
     /// <summary>The transaction that adds a candidate and reads its position in the queue. It changes nothing if the key exists.</summary>
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
@@ -56,23 +56,23 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
 
     /// <summary>Selects the keys of this candidate and its predecessor.</summary>
-    public RangeRequest Place()
+    public RangeRequest QueryPosition()
     {
         var request = Select(Name, RangeRequest.Types.SortOrder.Descend, limit: 2);
         request.MaxCreateRevision = CreateRevision;
         return request;
     }
 
-    /// <param name="answer">The response to <see cref="Place"/>, or the range in the response to <see cref="Join"/>.</param>
-    /// <param name="before">The predecessor's key, or null if this candidate is first.</param>
+    /// <param name="answer">The response to <see cref="QueryPosition"/>, or the range in the response to <see cref="Join"/>.</param>
+    /// <param name="predecessor">The predecessor's key, or null if this candidate is first.</param>
     /// <returns>Whether this candidate's key exists.</returns>
-    public bool TryReadPlace(RangeResponse answer, out ByteString? before)
+    public bool TryReadPosition(RangeResponse answer, out ByteString? predecessor)
     {
-        before = answer.Kvs.Count > 1 ? answer.Kvs[1].Key : null;
+        predecessor = answer.Kvs.Count > 1 ? answer.Kvs[1].Key : null;
         return answer.Kvs.Count > 0 && answer.Kvs[0].CreateRevision == CreateRevision;
     }
 
-    private static byte[] Joined(ByteString name, byte separator) => [.. name.Span, separator];
+    private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
 
     private static RangeRequest Select(ByteString name, RangeRequest.Types.SortOrder order, long limit)
     {

@@ -20,23 +20,23 @@ internal sealed class CandidateQueue(QuorumStore store)
     public async Task<long?> WaitAsync(JoinedCandidate joined, CancellationToken cancellationToken)
     {
         var candidate = joined.Candidate;
-        var (place, revision) = (joined.Place, joined.Revision);
+        var (position, revision) = (joined.Position, joined.Revision);
         while (true)
         {
-            if (place is null) (place, revision) = await store.RangeAsync(candidate.Place(), cancellationToken).ConfigureAwait(false);
-            if (!candidate.TryReadPlace(place, out var before)) return null;
-            if (before is null) return revision;
-            await EitherDeletedAsync(before, candidate.Key, revision, cancellationToken).ConfigureAwait(false);
-            place = null;
+            if (position is null) (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).ConfigureAwait(false);
+            if (!candidate.TryReadPosition(position, out var predecessor)) return null;
+            if (predecessor is null) return revision;
+            await WaitForEitherDeleteAsync(predecessor, candidate.Key, revision, cancellationToken).ConfigureAwait(false);
+            position = null;
         }
     }
 
-    private async Task EitherDeletedAsync(ByteString one, ByteString other, long after, CancellationToken cancellationToken)
+    private async Task WaitForEitherDeleteAsync(ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            var completed = await Task.WhenAny(DeletedAsync(one, after, ended.Token), DeletedAsync(other, after, ended.Token))
+            var completed = await Task.WhenAny(WaitForDeleteAsync(firstKey, afterRevision, cancellation.Token), WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token))
                 .ConfigureAwait(false);
             await completed.ConfigureAwait(false);
         }
@@ -46,14 +46,14 @@ internal sealed class CandidateQueue(QuorumStore store)
         }
         finally
         {
-            await ended.CancelAsync().ConfigureAwait(false);
+            await cancellation.CancelAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task DeletedAsync(ByteString key, long after, CancellationToken cancellationToken)
+    private async Task WaitForDeleteAsync(ByteString key, long afterRevision, CancellationToken cancellationToken)
     {
         var interval = new KeyInterval(key.Memory, default);
-        await foreach (var changes in store.WatchAsync(interval, after + 1, cancellationToken).ConfigureAwait(false))
+        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, cancellationToken).ConfigureAwait(false))
             if (changes.Changes[0].IsDelete) return;
     }
 }

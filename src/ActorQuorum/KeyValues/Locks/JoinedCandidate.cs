@@ -7,10 +7,10 @@ namespace ActorQuorum.KeyValues.Locks;
 /// <param name="Candidate">The candidate.</param>
 /// <param name="Value">The value of the candidate's key.</param>
 /// <param name="Revision">The store's revision after the join.</param>
-/// <param name="Place">The candidate's position at that revision, or null if the candidate was already in the queue.</param>
-internal sealed record JoinedCandidate(Candidate Candidate, ByteString Value, long Revision, RangeResponse? Place)
+/// <param name="Position">The candidate's position at that revision, or null if the candidate was already in the queue.</param>
+internal sealed record JoinedCandidate(Candidate Candidate, ByteString Value, long Revision, RangeResponse? Position)
 {
-    public bool IsFirst => Place is not null && Candidate.TryReadPlace(Place, out var before) && before is null;
+    public bool IsFirst => Position is not null && Candidate.TryReadPosition(Position, out var predecessor) && predecessor is null;
 
     /// <summary>Reads the response to <see cref="Candidate.Join"/>.</summary>
     public static JoinedCandidate Read(ByteString name, ByteString key, ByteString value, TxnResponse answer, long revision)

@@ -11,10 +11,10 @@ internal struct CompactionFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
     {
         fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Refusal.NotAMessage;
+        return WireFields.TryRead(request, ref fields) ? null : Refusal.MalformedMessage;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         if (reader.Tag != (1 << 3 | (uint)WireType.Varint))
         {

@@ -41,21 +41,21 @@ internal struct CompareFields : IWireFields
 
     public readonly KeyInterval Interval => new(_key, _rangeEnd);
 
-    private readonly bool IsUnionOfTarget => _unionField == (int)_target + FirstUnionField;
+    private readonly bool OperandMatchesTarget => _unionField == (int)_target + FirstUnionField;
 
-    private readonly long Number => IsUnionOfTarget ? _number : 0;
+    private readonly long Number => OperandMatchesTarget ? _number : 0;
 
-    private readonly ReadOnlySpan<byte> Value => IsUnionOfTarget ? _value.Span : default;
+    private readonly ReadOnlySpan<byte> Value => OperandMatchesTarget ? _value.Span : default;
 
     public static Refusal? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(compare, ref fields) ? Refusal.NotAMessage
+        return !WireFields.TryRead(compare, ref fields) ? Refusal.MalformedMessage
             : fields._key.IsEmpty ? Refusal.NoKey
             : null;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {
@@ -98,27 +98,27 @@ internal struct CompareFields : IWireFields
             return index.TryFind(_key.Span, out var found) ? Holds(found.Newest) : HoldsWithoutKey;
         }
 
-        var isAny = false;
+        var hasKeys = false;
         foreach (var slot in index.Scan(Interval))
         {
-            isAny = true;
+            hasKeys = true;
             if (!Holds(slot.Newest))
             {
                 return false;
             }
         }
 
-        return isAny || HoldsWithoutKey;
+        return hasKeys || HoldsWithoutKey;
     }
 
     private readonly bool HoldsWithoutKey => _target switch
     {
         CompareTarget.Value => false,
-        CompareTarget.Version or CompareTarget.Create or CompareTarget.Mod or CompareTarget.Lease => Is(0L.CompareTo(Number)),
-        _ => Is(0),
+        CompareTarget.Version or CompareTarget.Create or CompareTarget.Mod or CompareTarget.Lease => MatchesResult(0L.CompareTo(Number)),
+        _ => MatchesResult(0),
     };
 
-    private readonly bool Holds(KeyVersion version) => Is(_target switch
+    private readonly bool Holds(KeyVersion version) => MatchesResult(_target switch
     {
         CompareTarget.Version => version.Version.CompareTo(Number),
         CompareTarget.Create => version.CreateRevision.CompareTo(Number),
@@ -128,7 +128,7 @@ internal struct CompareFields : IWireFields
         _ => 0,
     });
 
-    private readonly bool Is(int order) => _result switch
+    private readonly bool MatchesResult(int order) => _result switch
     {
         CompareResult.Equal => order == 0,
         CompareResult.Greater => order > 0,

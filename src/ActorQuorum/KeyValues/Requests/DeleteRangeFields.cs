@@ -13,14 +13,14 @@ internal struct DeleteRangeFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.NotAMessage
+        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
             : fields.Interval.Start.IsEmpty ? Refusal.NoKey
             : null;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
-        if (_interval.TryTake(ref reader, message))
+        if (_interval.TryReadField(ref reader, message))
         {
             return true;
         }

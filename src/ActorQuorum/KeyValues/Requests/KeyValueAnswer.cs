@@ -15,11 +15,11 @@ internal static class KeyValueAnswer
     /// </summary>
     public const int SizeLimitBytes = 512 << 20;
 
-    public static long SizeOf(in IndexSlot slot, bool keysOnly) => WireWriter.LengthFieldSize(MessageSize(slot, keysOnly));
+    public static long GetSize(in IndexSlot slot, bool keysOnly) => WireWriter.LengthFieldSize(MessageSize(slot, keysOnly));
 
     public static EncodedAnswer Put(in IndexSlot previous, MemoryBudget? memory)
     {
-        var size = SizeOf(previous, keysOnly: false);
+        var size = GetSize(previous, keysOnly: false);
         if (!TryAllocate(size, memory, out var payload))
         {
             return new(size, default);
@@ -27,7 +27,7 @@ internal static class KeyValueAnswer
 
         var writer = new WireWriter(payload);
         Write(ref writer, 2, previous, keysOnly: false);
-        return Written(payload, memory);
+        return Complete(payload, memory);
     }
 
     public static EncodedAnswer DeleteRange(int deleted, ReadOnlySpan<IndexSlot> previous, long previousSizeBytes, MemoryBudget? memory)
@@ -45,12 +45,12 @@ internal static class KeyValueAnswer
             Write(ref writer, 3, slot, keysOnly: false);
         }
 
-        return Written(payload, memory);
+        return Complete(payload, memory);
     }
 
     public static EncodedAnswer Range(in IndexSlot slot, bool keysOnly, MemoryBudget? memory)
     {
-        var size = SizeOf(slot, keysOnly) + WireWriter.NumberFieldSize(1);
+        var size = GetSize(slot, keysOnly) + WireWriter.NumberFieldSize(1);
         if (!TryAllocate(size, memory, out var payload))
         {
             return new(size, default);
@@ -59,21 +59,21 @@ internal static class KeyValueAnswer
         var writer = new WireWriter(payload);
         Write(ref writer, 2, slot, keysOnly);
         writer.Number(4, 1);
-        return Written(payload, memory);
+        return Complete(payload, memory);
     }
 
     /// <summary>
-    /// Encodes the first <paramref name="taken"/> keys of a range, in key order. Returns null if the response would be too large.
+    /// Encodes the first <paramref name="selected"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
     public static EncodedAnswer? Range(
-        KeyIndexRoot root, in RangeFields fields, int taken, int count, long sizeLimitBytes, MemoryBudget? memory)
+        KeyIndexRoot root, in RangeFields fields, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
-        var isMore = taken < count && !fields.CountOnly;
-        var size = SizeOfEnd(isMore, count);
-        var left = taken;
-        for (var sizing = root.Scan(fields.Interval); left > 0 && sizing.MoveNext(); left--)
+        var hasMore = selected < count && !fields.CountOnly;
+        var size = GetTrailerSize(hasMore, count);
+        var remaining = selected;
+        for (var sizing = root.Scan(fields.Interval); remaining > 0 && sizing.MoveNext(); remaining--)
         {
-            size += SizeOf(sizing.Current, fields.KeysOnly);
+            size += GetSize(sizing.Current, fields.KeysOnly);
             if (size > sizeLimitBytes)
             {
                 return null;
@@ -86,24 +86,24 @@ internal static class KeyValueAnswer
         }
 
         var writer = new WireWriter(payload);
-        left = taken;
-        for (var writing = root.Scan(fields.Interval); left > 0 && writing.MoveNext(); left--)
+        remaining = selected;
+        for (var writing = root.Scan(fields.Interval); remaining > 0 && writing.MoveNext(); remaining--)
         {
             Write(ref writer, 2, writing.Current, fields.KeysOnly);
         }
 
-        WriteEnd(ref writer, isMore, count);
-        return Written(payload, memory);
+        WriteTrailer(ref writer, hasMore, count);
+        return Complete(payload, memory);
     }
 
     /// <summary>Encodes keys that have already been collected. Returns null if the response would be too large.</summary>
     public static EncodedAnswer? Range(
-        ReadOnlySpan<IndexSlot> taken, bool keysOnly, bool isMore, int count, long sizeLimitBytes, MemoryBudget? memory)
+        ReadOnlySpan<IndexSlot> selected, bool keysOnly, bool hasMore, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
-        var size = SizeOfEnd(isMore, count);
-        foreach (ref readonly var slot in taken)
+        var size = GetTrailerSize(hasMore, count);
+        foreach (ref readonly var slot in selected)
         {
-            size += SizeOf(slot, keysOnly);
+            size += GetSize(slot, keysOnly);
         }
 
         if (size > sizeLimitBytes)
@@ -117,13 +117,13 @@ internal static class KeyValueAnswer
         }
 
         var writer = new WireWriter(payload);
-        foreach (ref readonly var slot in taken)
+        foreach (ref readonly var slot in selected)
         {
             Write(ref writer, 2, slot, keysOnly);
         }
 
-        WriteEnd(ref writer, isMore, count);
-        return Written(payload, memory);
+        WriteTrailer(ref writer, hasMore, count);
+        return Complete(payload, memory);
     }
 
     /// <summary>Allocates the array for a response. Returns false if no caller is waiting or if there is not enough memory.</summary>
@@ -149,18 +149,18 @@ internal static class KeyValueAnswer
     }
 
     /// <summary>Releases the reservation for a finished response. From here on, the code that sends it accounts for the memory.</summary>
-    public static EncodedAnswer Written(byte[] payload, MemoryBudget? memory)
+    public static EncodedAnswer Complete(byte[] payload, MemoryBudget? memory)
     {
         memory?.ReturnAnswer(payload.Length);
         return new(payload.Length, payload);
     }
 
-    private static long SizeOfEnd(bool isMore, int count) =>
-        WireWriter.NumberFieldSize(isMore ? 1UL : 0) + WireWriter.NumberFieldSize((ulong)count);
+    private static long GetTrailerSize(bool hasMore, int count) =>
+        WireWriter.NumberFieldSize(hasMore ? 1UL : 0) + WireWriter.NumberFieldSize((ulong)count);
 
-    private static void WriteEnd(ref WireWriter writer, bool isMore, int count)
+    private static void WriteTrailer(ref WireWriter writer, bool hasMore, int count)
     {
-        writer.Number(3, isMore ? 1UL : 0);
+        writer.Number(3, hasMore ? 1UL : 0);
         writer.Number(4, count);
     }
 

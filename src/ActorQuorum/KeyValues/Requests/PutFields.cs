@@ -25,14 +25,14 @@ internal struct PutFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out PutFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.NotAMessage
+        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
             : fields.Key.IsEmpty ? Refusal.NoKey
-            : fields.IgnoresValue && !fields.Value.IsEmpty ? Refusal.ValueGiven
-            : fields.IgnoresLease && fields.Lease != 0 ? Refusal.LeaseGiven
+            : fields.IgnoresValue && !fields.Value.IsEmpty ? Refusal.ValueProvided
+            : fields.IgnoresLease && fields.Lease != 0 ? Refusal.LeaseProvided
             : null;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {

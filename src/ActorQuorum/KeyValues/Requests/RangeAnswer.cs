@@ -12,11 +12,11 @@ namespace ActorQuorum.KeyValues.Requests;
 internal static class RangeAnswer
 {
     /// <summary>Returns the response, or null if it would be too large.</summary>
-    public static EncodedAnswer? Of(KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
+    public static EncodedAnswer? Encode(KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
     {
         if (revision != KeyIndexRoot.Newest || !fields.IsInKeyOrder)
         {
-            return Gathered(root, fields, revision, sizeLimitBytes, memory);
+            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory);
         }
 
         if (fields.Interval.IsSingle && !fields.CountOnly)
@@ -26,15 +26,15 @@ internal static class RangeAnswer
         }
 
         var count = root.Count(fields.Interval);
-        var taken = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
-        return KeyValueAnswer.Range(root, fields, taken, count, sizeLimitBytes, memory);
+        var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
+        return KeyValueAnswer.Range(root, fields, selected, count, sizeLimitBytes, memory);
     }
 
-    private static EncodedAnswer? Gathered(
+    private static EncodedAnswer? CollectAndEncode(
         KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
     {
         var found = new List<IndexSlot>();
-        var count = Gather(root, fields, revision, found);
+        var count = Collect(root, fields, revision, found);
         if (fields.HasRevisionBounds)
         {
             var request = fields;
@@ -47,21 +47,21 @@ internal static class RangeAnswer
             found.Sort(new SlotOrder(fields.SortTarget, fields.SortOrder == SortOrder.Descending));
         }
 
-        var isMore = fields.Limit > 0 && found.Count > fields.Limit;
-        var taken = CollectionsMarshal.AsSpan(found)[..(isMore ? (int)fields.Limit : found.Count)];
-        return KeyValueAnswer.Range(taken, fields.KeysOnly, isMore, count, sizeLimitBytes, memory);
+        var hasMore = fields.Limit > 0 && found.Count > fields.Limit;
+        var selected = CollectionsMarshal.AsSpan(found)[..(hasMore ? (int)fields.Limit : found.Count)];
+        return KeyValueAnswer.Range(selected, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
     }
 
-    private static int Gather(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
+    private static int Collect(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
     {
         // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds. One extra key is
         // collected to detect whether there are more.
         var isLimitedFirst = fields.Limit > 0 && fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds;
-        var most = fields.CountOnly ? 0 : isLimitedFirst ? Math.Min(fields.Limit, int.MaxValue - 1) + 1 : int.MaxValue;
+        var maxCount = fields.CountOnly ? 0 : isLimitedFirst ? Math.Min(fields.Limit, int.MaxValue - 1) + 1 : int.MaxValue;
         if (fields.Interval.IsSingle)
         {
             var isFound = root.TryFind(fields.Interval.Start.Span, revision, out var slot);
-            if (isFound && most > 0)
+            if (isFound && maxCount > 0)
             {
                 found.Add(slot);
             }
@@ -73,7 +73,7 @@ internal static class RangeAnswer
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
             count++;
-            if (found.Count < most)
+            if (found.Count < maxCount)
             {
                 found.Add(slot);
             }

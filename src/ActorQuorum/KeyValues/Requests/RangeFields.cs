@@ -69,17 +69,17 @@ internal struct RangeFields : IWireFields
     public static Refusal? Read(ReadOnlyMemory<byte> request, out RangeFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.NotAMessage
+        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
             : fields.Interval.Start.IsEmpty ? Refusal.NoKey
             : (uint)fields.SortOrder > (uint)SortOrder.Descending || (uint)fields.SortTarget > (uint)SortTarget.Value
                 ? Refusal.UnknownSort
             : null;
     }
 
-    public bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message) =>
-        _interval.TryTake(ref reader, message) || TryTakeOption(ref reader) || TryTakeBound(ref reader);
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message) =>
+        _interval.TryReadField(ref reader, message) || TryReadOption(ref reader) || TryReadBound(ref reader);
 
-    private bool TryTakeOption(ref WireReader reader)
+    private bool TryReadOption(ref WireReader reader)
     {
         switch (reader.Tag)
         {
@@ -109,7 +109,7 @@ internal struct RangeFields : IWireFields
         }
     }
 
-    private bool TryTakeBound(ref WireReader reader)
+    private bool TryReadBound(ref WireReader reader)
     {
         switch (reader.Tag)
         {

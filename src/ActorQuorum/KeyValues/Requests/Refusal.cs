@@ -26,10 +26,10 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal LeaseTooLong { get; } = new(OutOfRange, "etcdserver: too large lease TTL");
 
     /// <summary>A put sets <c>ignore_value</c> but also specifies a value.</summary>
-    public static Refusal ValueGiven { get; } = new(InvalidArgument, "etcdserver: value is provided");
+    public static Refusal ValueProvided { get; } = new(InvalidArgument, "etcdserver: value is provided");
 
     /// <summary>A put sets <c>ignore_lease</c> but also specifies a lease.</summary>
-    public static Refusal LeaseGiven { get; } = new(InvalidArgument, "etcdserver: lease is provided");
+    public static Refusal LeaseProvided { get; } = new(InvalidArgument, "etcdserver: lease is provided");
 
     /// <summary>
     /// A put sets <c>ignore_value</c> or <c>ignore_lease</c> for a missing key. etcd also uses this error for an empty txn operation.
@@ -49,7 +49,7 @@ internal sealed record Refusal(int Code, string Error)
     /// <summary>A txn puts a key twice, or puts and deletes it.</summary>
     public static Refusal DuplicateKey { get; } = new(InvalidArgument, "etcdserver: duplicate key given in txn request");
 
-    public static Refusal NotAMessage { get; } =
+    public static Refusal MalformedMessage { get; } =
         new(Internal, "grpc: error unmarshalling request: the bytes are not a valid message of this kind");
 
     public static Refusal AnswerTooLarge { get; } = new(

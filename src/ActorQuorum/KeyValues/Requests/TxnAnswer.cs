@@ -39,7 +39,7 @@ internal sealed class TxnAnswer(bool isSuccess)
 
         var writer = new WireWriter(payload);
         Write(ref writer);
-        return KeyValueAnswer.Written(payload, memory);
+        return KeyValueAnswer.Complete(payload, memory);
     }
 
     private void Add(Part part)

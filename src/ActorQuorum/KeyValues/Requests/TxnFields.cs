@@ -27,7 +27,7 @@ internal sealed class TxnFields
     public ReadOnlySpan<TxnOperation> Failure => CollectionsMarshal.AsSpan(_failure);
 
     /// <summary>Whether both branches only read. A read-only txn needs no log entry.</summary>
-    public bool WritesNothing => OnlyReads(Success) && OnlyReads(Failure);
+    public bool IsReadOnly => OnlyReads(Success) && OnlyReads(Failure);
 
     /// <summary>
     /// Whether the txn may read this node's possibly stale state, which requires every operation to be a serializable range. A txn that
@@ -39,7 +39,7 @@ internal sealed class TxnFields
     {
         if (!Parse(request, OperationLimit, out fields))
         {
-            return Refusal.NotAMessage;
+            return Refusal.MalformedMessage;
         }
 
         return fields.Check(OperationLimit)
@@ -55,24 +55,24 @@ internal sealed class TxnFields
         var reader = new WireReader(request.Span);
         while (reader.Next())
         {
-            var isSound = true;
+            var isValid = true;
             switch (reader.Tag)
             {
                 case 1 << 3 | (uint)WireType.Length:
-                    isSound = fields.AddCompare(reader.Bytes(request));
+                    isValid = fields.AddCompare(reader.Bytes(request));
                     break;
                 case 2 << 3 | (uint)WireType.Length:
-                    isSound = Add(ref fields._success, reader.Bytes(request), depthLeft);
+                    isValid = Add(ref fields._success, reader.Bytes(request), depthLeft);
                     break;
                 case 3 << 3 | (uint)WireType.Length:
-                    isSound = Add(ref fields._failure, reader.Bytes(request), depthLeft);
+                    isValid = Add(ref fields._failure, reader.Bytes(request), depthLeft);
                     break;
                 default:
                     reader.Skip();
                     break;
             }
 
-            if (!isSound)
+            if (!isValid)
             {
                 return false;
             }
@@ -91,16 +91,16 @@ internal sealed class TxnFields
             return true;
         }
 
-        var isSound = TxnOperation.TryRead(message, depthLeft, out var operation);
+        var isValid = TxnOperation.TryRead(message, depthLeft, out var operation);
         operations.Add(operation);
-        return isSound;
+        return isValid;
     }
 
     private static bool OnlyReads(ReadOnlySpan<TxnOperation> operations)
     {
         foreach (ref readonly var operation in operations)
         {
-            if (operation.Kind != TxnOperationKind.Range && operation.Nested is not { WritesNothing: true })
+            if (operation.Kind != TxnOperationKind.Range && operation.Nested is not { IsReadOnly: true })
             {
                 return false;
             }
@@ -146,7 +146,7 @@ internal sealed class TxnFields
         var refusal = CompareFields.Read(message, out var compare);
         _compareRefusal ??= refusal;
         (_compares ??= new List<CompareFields>(1)).Add(compare);
-        return refusal != Refusal.NotAMessage;
+        return refusal != Refusal.MalformedMessage;
     }
 
     // Check in the same order as etcd, so that a request with several problems gets the same error.

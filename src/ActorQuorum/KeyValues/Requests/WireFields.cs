@@ -4,7 +4,7 @@ namespace ActorQuorum.KeyValues.Requests;
 internal interface IWireFields
 {
     /// <summary>Reads the current field. Returns false if it is unknown. Byte fields are slices of <paramref name="message"/>.</summary>
-    bool TryTake(ref WireReader reader, ReadOnlyMemory<byte> message);
+    bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message);
 }
 
 internal static class WireFields
@@ -16,7 +16,7 @@ internal static class WireFields
         var reader = new WireReader(message.Span);
         while (reader.Next())
         {
-            if (!fields.TryTake(ref reader, message))
+            if (!fields.TryReadField(ref reader, message))
             {
                 reader.Skip();
             }

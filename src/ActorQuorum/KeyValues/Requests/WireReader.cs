@@ -19,18 +19,18 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     /// <summary>Whether the bytes are not a valid protobuf message.</summary>
     public bool IsDamaged { get; private set; }
 
-    public static uint TagOf(int field, WireType type) => ((uint)field << 3) | (uint)type;
+    public static uint MakeTag(int field, WireType type) => ((uint)field << 3) | (uint)type;
 
     /// <summary>
-    /// Whether a message has more than <paramref name="most"/> fields. Each time a oneof field is repeated, the generated parsers copy
+    /// Whether a message has more than <paramref name="maxFields"/> fields. Each time a oneof field is repeated, the generated parsers copy
     /// its previous content, so a crafted 1 MB request could make them copy more than 100 GB.
     /// </summary>
-    public static bool HasMoreFields(ReadOnlySpan<byte> message, int most)
+    public static bool ExceedsFieldCount(ReadOnlySpan<byte> message, int maxFields)
     {
         var reader = new WireReader(message);
         for (var count = 0; reader.Next(); reader.Skip())
         {
-            if (++count > most)
+            if (++count > maxFields)
             {
                 return true;
             }

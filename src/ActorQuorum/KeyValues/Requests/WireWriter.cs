@@ -3,9 +3,9 @@ using System.Numerics;
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>Writes protobuf fields into a presized buffer. As in proto3, zeros and empty byte fields are omitted.</summary>
-internal ref struct WireWriter(Span<byte> into)
+internal ref struct WireWriter(Span<byte> buffer)
 {
-    private readonly Span<byte> _into = into;
+    private readonly Span<byte> _buffer = buffer;
 
     public int Position { get; private set; }
 
@@ -21,7 +21,7 @@ internal ref struct WireWriter(Span<byte> into)
     {
         if (value != 0)
         {
-            _into[Position++] = (byte)WireReader.TagOf(field, WireType.Varint);
+            _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Varint);
             Varint(value);
         }
     }
@@ -33,7 +33,7 @@ internal ref struct WireWriter(Span<byte> into)
         if (!value.IsEmpty)
         {
             Length(field, value.Length);
-            value.CopyTo(_into[Position..]);
+            value.CopyTo(_buffer[Position..]);
             Position += value.Length;
         }
     }
@@ -41,14 +41,14 @@ internal ref struct WireWriter(Span<byte> into)
     /// <summary>Starts a message field. Write its <paramref name="length"/> bytes next.</summary>
     public void Length(int field, int length)
     {
-        _into[Position++] = (byte)WireReader.TagOf(field, WireType.Length);
+        _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Length);
         Varint((ulong)length);
     }
 
     /// <summary>Writes fields that are already encoded.</summary>
     public void Raw(ReadOnlySpan<byte> fields)
     {
-        fields.CopyTo(_into[Position..]);
+        fields.CopyTo(_buffer[Position..]);
         Position += fields.Length;
     }
 
@@ -56,10 +56,10 @@ internal ref struct WireWriter(Span<byte> into)
     {
         while (value >= 0x80)
         {
-            _into[Position++] = (byte)(value | 0x80);
+            _buffer[Position++] = (byte)(value | 0x80);
             value >>= 7;
         }
 
-        _into[Position++] = (byte)value;
+        _buffer[Position++] = (byte)value;
     }
 }

@@ -10,25 +10,25 @@ namespace ActorQuorum.KeyValues.Snapshots;
 /// versions, newest first. Compacted versions are omitted, even if they are still in memory.
 /// </summary>
 /// <param name="view">The state to write. The store drops none of it until this object is disposed.</param>
-/// <param name="released">Called once on any thread, when this object is disposed.</param>
-internal sealed class KeyValueCapture(KeyValueView view, Action released) : IStateCapture
+/// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
+internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IStateCapture
 {
     /// <summary>The first byte of the state. It identifies the state machine and the format.</summary>
     public const byte Format = 2;
 
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
-    private Action? _released = released;
+    private Action? _onDisposed = onDisposed;
     private KeyVersion? _next;
-    private bool _isBegun;
+    private bool _isHeaderWritten;
     private bool _areKeysWritten;
 
-    public bool WriteSome(ISnapshotSink sink, long budgetBytes)
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
         var end = sink.WrittenBytes + budgetBytes;
-        if (!_isBegun)
+        if (!_isHeaderWritten)
         {
-            WriteHead(sink);
+            WriteHeader(sink);
         }
 
         while (sink.WrittenBytes < end)
@@ -65,14 +65,14 @@ internal sealed class KeyValueCapture(KeyValueView view, Action released) : ISta
 
     public void Dispose()
     {
-        Interlocked.Exchange(ref _released, null)?.Invoke();
+        Interlocked.Exchange(ref _onDisposed, null)?.Invoke();
         _keys.Dispose();
         _leases.Dispose();
     }
 
-    private void WriteHead(ISnapshotSink sink)
+    private void WriteHeader(ISnapshotSink sink)
     {
-        _isBegun = true;
+        _isHeaderWritten = true;
         sink.Write([Format]);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);

@@ -10,7 +10,7 @@ namespace ActorQuorum.KeyValues.Snapshots;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     private readonly List<KeyVersion> _versions = [];
-    private readonly Dictionary<long, List<byte[]>> _keysOfLeases = [];
+    private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
@@ -41,19 +41,19 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         var head = ReadHead(source);
         (_revision, _compacted) = (head.Revision, head.Compacted);
         var builder = new KeyIndexBuilder();
-        byte[]? before = null;
-        while (source.ReadNumber() is > 0 and var lengthAndOne)
+        byte[]? previous = null;
+        while (source.ReadNumber() is > 0 and var lengthPlusOne)
         {
-            var key = source.ReadBytes(lengthAndOne - 1, "a key");
-            if (before is not null && key.AsSpan().SequenceCompareTo(before) <= 0)
+            var key = source.ReadBytes(lengthPlusOne - 1, "a key");
+            if (previous is not null && key.AsSpan().SequenceCompareTo(previous) <= 0)
             {
                 throw source.Damaged("its keys are not in ascending order");
             }
 
             var newest = ReadVersions(source, key);
-            builder.Add(before = key, newest);
+            builder.Add(previous = key, newest);
             if (newest.Lease == 0) continue;
-            if (!_keysOfLeases.TryGetValue(newest.Lease, out var keys)) _keysOfLeases[newest.Lease] = keys = [];
+            if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
             keys.Add(key);
         }
 
@@ -65,28 +65,28 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         var leases = ReadLeases(source);
         _auth = AuthState.ReadFrom(source);
         _alarms = AlarmSet.ReadFrom(source);
-        var history = new KeyHistory(InOrderOfRevisions(), _revision, _compacted);
+        var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted);
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
 
-    public void Install() => store.Become(
+    public void Install() => store.ReplaceState(
         _index ?? throw new InvalidOperationException("Read a snapshot before installing it."), _revision, _compacted, _auth, _alarms);
 
     private LeaseTable ReadLeases(ISnapshotSource source)
     {
         List<(long, long, IEnumerable<byte[]>)> leases = [];
-        long? before = null;
+        long? previous = null;
         while (source.ReadId() is not 0 and var id)
         {
-            if (id <= before) throw source.Damaged("its leases are not in ascending order");
-            before = id;
+            if (id <= previous) throw source.Damaged("its leases are not in ascending order");
+            previous = id;
             var ttlSeconds = source.ReadNumber();
             if (ttlSeconds is < LeaseTable.MinTtlSeconds or > LeaseTable.MaxTtlSeconds)
                 throw source.Damaged($"a lease has a time to live of {ttlSeconds} seconds");
-            leases.Add((id, ttlSeconds, _keysOfLeases.Remove(id, out var keys) ? keys : []));
+            leases.Add((id, ttlSeconds, _keysByLease.Remove(id, out var keys) ? keys : []));
         }
 
-        return _keysOfLeases.Count == 0 ? LeaseTable.Restored(leases) : throw source.Damaged("a key has a lease that does not exist");
+        return _keysByLease.Count == 0 ? LeaseTable.Restored(leases) : throw source.Damaged("a key has a lease that does not exist");
     }
 
     private KeyVersion ReadVersions(ISnapshotSource source, byte[] key)
@@ -100,7 +100,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
                 throw source.Damaged($"a version of revision {revision} is stored after revision {newer?.ModRevision ?? _revision}");
             }
 
-            newer?.RestorePast(version);
+            newer?.LinkOlder(version);
 
             // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
             // If a key has several versions in one revision, only the newest counts.
@@ -118,19 +118,19 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 
     private static KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
-        var (created, version, lease) = (source.ReadNumber(), source.ReadNumber(), source.ReadId());
+        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), source.ReadId());
         var value = source.ReadBytes(source.ReadNumber(), "a value");
         var isTombstone = version == 0;
-        if (isTombstone ? created != 0 || lease != 0 || value.Length > 0 : created == 0 || created > revision)
+        if (isTombstone ? createRevision != 0 || lease != 0 || value.Length > 0 : createRevision == 0 || createRevision > revision)
         {
             throw source.Damaged(
-                $"a version of revision {revision} has create revision {created}, version {version} and {value.Length} bytes");
+                $"a version of revision {revision} has create revision {createRevision}, version {version} and {value.Length} bytes");
         }
 
-        return KeyVersion.Restored(key, revision, created, version, value, lease);
+        return KeyVersion.Restored(key, revision, createRevision, version, value, lease);
     }
 
-    private KeyVersion[] InOrderOfRevisions()
+    private KeyVersion[] SortVersionsByRevision()
     {
         var versions = _versions.ToArray();
         _versions.Clear();

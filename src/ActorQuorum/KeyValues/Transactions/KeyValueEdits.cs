@@ -18,16 +18,16 @@ internal static class KeyValueEdits
         var (value, lease) = (fields.Value, fields.Lease);
         if (fields.NeedsPrevious)
         {
-            if (!index.Current.TryFind(fields.Key.Span, out var kept))
+            if (!index.Current.TryFind(fields.Key.Span, out var existing))
             {
                 return null;
             }
 
-            value = fields.IgnoresValue ? kept.Newest.Value : value;
-            lease = fields.IgnoresLease ? kept.Newest.Lease : lease;
+            value = fields.IgnoresValue ? existing.Newest.Value : value;
+            lease = fields.IgnoresLease ? existing.Newest.Lease : lease;
         }
 
-        var previous = index.Put(fields.Key.Span, fields.IgnoresValue ? value : Retained(value), revision, lease);
+        var previous = index.Put(fields.Key.Span, fields.IgnoresValue ? value : ShareOrCopy(value), revision, lease);
         return fields.WantsPrevious && previous is { IsLive: true }
             ? KeyValueAnswer.Put(new IndexSlot(fields.Key.ToArray(), previous), memory)
             : default(EncodedAnswer);
@@ -38,23 +38,23 @@ internal static class KeyValueEdits
         KeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
     {
         deleted = 0;
-        if (FindDeleted(index.Current, fields, answerLimitBytes, memory, out var doomed) is not { } answer)
+        if (FindKeysToDelete(index.Current, fields, answerLimitBytes, memory, out var slots) is not { } answer)
         {
             return null;
         }
 
-        foreach (var slot in doomed)
+        foreach (var slot in slots)
         {
             index.Delete(slot.Key, revision);
         }
 
-        deleted = doomed.Count;
+        deleted = slots.Count;
         return answer;
     }
 
     /// <summary>Collects the keys to delete up front, because the tree must not change during a scan.</summary>
     /// <returns>The response, or null if it would be too large.</returns>
-    public static EncodedAnswer? FindDeleted(
+    public static EncodedAnswer? FindKeysToDelete(
         KeyIndexRoot index, in DeleteRangeFields fields, long answerLimitBytes, MemoryBudget? memory, out List<IndexSlot> deleted)
     {
         deleted = [];
@@ -62,7 +62,7 @@ internal static class KeyValueEdits
         foreach (var slot in index.Scan(fields.Interval))
         {
             deleted.Add(slot);
-            sizeBytes += fields.WantsPrevious ? KeyValueAnswer.SizeOf(slot, keysOnly: false) : 0;
+            sizeBytes += fields.WantsPrevious ? KeyValueAnswer.GetSize(slot, keysOnly: false) : 0;
             if (sizeBytes > answerLimitBytes)
             {
                 return null;
@@ -76,7 +76,7 @@ internal static class KeyValueEdits
     }
 
     // The log also keeps the command in memory. Share its array if it contains little besides the value.
-    private static ReadOnlyMemory<byte> Retained(ReadOnlyMemory<byte> value)
+    private static ReadOnlyMemory<byte> ShareOrCopy(ReadOnlyMemory<byte> value)
     {
         if (value.IsEmpty)
         {

@@ -29,7 +29,7 @@ internal readonly struct TxnOperation
     public Refusal? Refusal { get; private init; }
 
     /// <summary>Whether the response contains keys, so that its size depends on the content of the store.</summary>
-    public bool WantsKeys { get; private init; }
+    public bool ReturnsKeys { get; private init; }
 
     /// <summary>
     /// Whether the operation can fail because of the store's state. That applies to a put with a lease, a put that keeps the old value or
@@ -64,7 +64,7 @@ internal readonly struct TxnOperation
                     break;
             }
 
-            if (operation.Refusal == Refusal.NotAMessage)
+            if (operation.Refusal == Refusal.MalformedMessage)
             {
                 return false;
             }
@@ -77,26 +77,26 @@ internal readonly struct TxnOperation
     {
         Refusal? refusal = null;
         TxnFields? nested = null;
-        bool wantsKeys = false, isSerializable = false, dependsOnState = false;
+        bool returnsKeys = false, isSerializable = false, dependsOnState = false;
         switch (kind)
         {
             case TxnOperationKind.Range:
                 refusal = RangeFields.Read(request, out var range);
-                wantsKeys = true;
+                returnsKeys = true;
                 isSerializable = range.IsSerializable;
                 dependsOnState = range.Revision != 0;
                 break;
             case TxnOperationKind.Put:
                 refusal = PutFields.Read(request, out var put);
-                wantsKeys = put.WantsPrevious;
+                returnsKeys = put.WantsPrevious;
                 dependsOnState = put.NeedsPrevious || put.Lease != 0;
                 break;
             case TxnOperationKind.DeleteRange:
                 refusal = DeleteRangeFields.Read(request, out var delete);
-                wantsKeys = delete.WantsPrevious;
+                returnsKeys = delete.WantsPrevious;
                 break;
             case TxnOperationKind.Txn when depthLeft > 0:
-                refusal = TxnFields.Parse(request, depthLeft - 1, out nested) ? null : Refusal.NotAMessage;
+                refusal = TxnFields.Parse(request, depthLeft - 1, out nested) ? null : Refusal.MalformedMessage;
                 break;
             default:
                 // The txn is nested too deeply. There is no need to parse it: the enclosing txns exceed the operation limit, so the
@@ -110,7 +110,7 @@ internal readonly struct TxnOperation
             Request = request,
             Nested = nested,
             Refusal = refusal,
-            WantsKeys = wantsKeys,
+            ReturnsKeys = returnsKeys,
             DependsOnState = dependsOnState,
             IsSerializable = isSerializable,
         };

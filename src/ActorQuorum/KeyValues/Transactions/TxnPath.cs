@@ -47,7 +47,7 @@ internal sealed class TxnPath
 
     private void Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted)
     {
-        var isSuccess = HoldAll(txn.Compares, index);
+        var isSuccess = AllHold(txn.Compares, index);
         _branches.Enqueue(isSuccess);
         foreach (ref readonly var operation in txn.Branch(isSuccess))
         {
@@ -67,7 +67,7 @@ internal sealed class TxnPath
             }
 
             _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
-            _dependsOnWrites |= operation.WantsKeys || (operation.Kind == TxnOperationKind.Put && operation.DependsOnState);
+            _dependsOnWrites |= operation.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && operation.DependsOnState);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class TxnPath
             : null;
     }
 
-    private static bool HoldAll(ReadOnlySpan<CompareFields> compares, KeyIndexRoot index)
+    private static bool AllHold(ReadOnlySpan<CompareFields> compares, KeyIndexRoot index)
     {
         foreach (ref readonly var compare in compares)
         {

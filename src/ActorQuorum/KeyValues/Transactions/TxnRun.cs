@@ -12,7 +12,7 @@ internal sealed class TxnRun : IDisposable
     private readonly MemoryBudget? _memory;
     private MemoryBudget? _partMemory;
     private long _partBytes;
-    private long _takenBytes;
+    private long _reservedBytes;
     private long _bytesLeft;
 
     public TxnRun(KeyIndex editor, long revision, long answerLimitBytes, MemoryBudget? memory)
@@ -61,14 +61,14 @@ internal sealed class TxnRun : IDisposable
                 return null;
             }
 
-            _bytesLeft -= operation.WantsKeys ? result.SizeBytes : 0;
+            _bytesLeft -= operation.ReturnsKeys ? result.SizeBytes : 0;
             if (_bytesLeft < 0)
             {
                 Refusal = Refusal.AnswerTooLarge;
                 return null;
             }
 
-            answer.Add(operation.Kind, CurrentRevision, Hold(result));
+            answer.Add(operation.Kind, CurrentRevision, Reserve(result));
         }
 
         return answer;
@@ -77,19 +77,19 @@ internal sealed class TxnRun : IDisposable
     /// <summary>Releases the memory reserved for the partial responses. Encode the full response first.</summary>
     public void Dispose()
     {
-        _memory?.Return(_takenBytes);
-        _takenBytes = 0;
+        _memory?.Return(_reservedBytes);
+        _reservedBytes = 0;
     }
 
     /// <summary>Charges a partial response to the memory budget. If it does not fit, the rest of the txn computes only sizes.</summary>
-    private EncodedAnswer Hold(EncodedAnswer part)
+    private EncodedAnswer Reserve(EncodedAnswer part)
     {
         if (_partMemory is null || part.SizeBytes == 0) return part;
         _partBytes += part.SizeBytes;
         if (part.IsWritten && _partBytes <= MemoryBudget.SmallBytes) return part;
         if (part.IsWritten && _partMemory.TryTake(part.SizeBytes))
         {
-            _takenBytes += part.SizeBytes;
+            _reservedBytes += part.SizeBytes;
             return part;
         }
 
@@ -121,8 +121,8 @@ internal sealed class TxnRun : IDisposable
     private EncodedAnswer? Range(in RangeFields range)
     {
         // Once the txn has written, a read at the txn's starting revision is a historical read.
-        var at = range.Revision <= 0 || range.Revision == CurrentRevision ? KeyIndexRoot.Newest : range.Revision;
-        var payload = RangeAnswer.Of(Index, range, at, _bytesLeft, _partMemory);
+        var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? KeyIndexRoot.Newest : range.Revision;
+        var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, _partMemory);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
         return payload;
     }

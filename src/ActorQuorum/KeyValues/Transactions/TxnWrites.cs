@@ -15,13 +15,13 @@ internal sealed class TxnWrites
     public static bool Overlap(ReadOnlySpan<TxnOperation> operations)
     {
         // Fast path: most branches have a single operation, which cannot conflict.
-        var isAlone = operations.Length == 0 || (operations.Length == 1 && operations[0].Nested is null);
-        return !isAlone && Gather(operations) is null;
+        var isTrivial = operations.Length == 0 || (operations.Length == 1 && operations[0].Nested is null);
+        return !isTrivial && Collect(operations) is null;
     }
 
-    private static TxnWrites? Gather(ReadOnlySpan<TxnOperation> operations)
+    private static TxnWrites? Collect(ReadOnlySpan<TxnOperation> operations)
     {
-        var writes = new TxnWrites { _deletes = DeletesOf(operations) };
+        var writes = new TxnWrites { _deletes = CollectDeletes(operations) };
         foreach (ref readonly var operation in operations)
         {
             if (operation.Nested is { } nested && !writes.TryAdd(nested))
@@ -38,7 +38,7 @@ internal sealed class TxnWrites
             }
 
             PutFields.Read(operation.Request, out var put);
-            if (writes._deletes.Contain(put.Key.Span) || !writes._puts.Add(put.Key))
+            if (writes._deletes.Contains(put.Key.Span) || !writes._puts.Add(put.Key))
             {
                 return null;
             }
@@ -47,7 +47,7 @@ internal sealed class TxnWrites
         return writes;
     }
 
-    private static KeySpans DeletesOf(ReadOnlySpan<TxnOperation> operations)
+    private static KeySpans CollectDeletes(ReadOnlySpan<TxnOperation> operations)
     {
         List<KeyInterval>? deletes = null;
         foreach (ref readonly var operation in operations)
@@ -59,20 +59,20 @@ internal sealed class TxnWrites
             }
         }
 
-        return deletes is null ? KeySpans.None : KeySpans.Of(deletes);
+        return deletes is null ? KeySpans.None : KeySpans.Create(deletes);
     }
 
     // Only one of the two branches runs, so both may put the same key. Neither may put a key that is written elsewhere.
     private bool TryAdd(TxnFields nested)
     {
-        if (Gather(nested.Success) is not { } success || Gather(nested.Failure) is not { } failure)
+        if (Collect(nested.Success) is not { } success || Collect(nested.Failure) is not { } failure)
         {
             return false;
         }
 
         foreach (var key in success._puts)
         {
-            if (_deletes.Contain(key.Span) || !_puts.Add(key))
+            if (_deletes.Contains(key.Span) || !_puts.Add(key))
             {
                 return false;
             }
@@ -80,7 +80,7 @@ internal sealed class TxnWrites
 
         foreach (var key in failure._puts)
         {
-            if (_deletes.Contain(key.Span) || (!_puts.Add(key) && !success._puts.Contains(key)))
+            if (_deletes.Contains(key.Span) || (!_puts.Add(key) && !success._puts.Contains(key)))
             {
                 return false;
             }

@@ -14,12 +14,12 @@ internal enum WatchState
     Compacted,
 
     /// <summary>The node has stopped, or the watch was closed.</summary>
-    Over,
+    Closed,
 }
 
 /// <summary>
 /// Reads the changes to a range of keys. A watch stores only the next revision and buffers nothing, so a slow reader costs no memory.
-/// A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads again when <see cref="Woken"/> fires.
+/// A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads again when <see cref="OnReady"/> fires.
 /// </summary>
 internal sealed class Watch : IDisposable
 {
@@ -41,14 +41,14 @@ internal sealed class Watch : IDisposable
     public long CompactedRevision => _hub.Source.Compacted.Value;
 
     /// <summary>Called on any thread when there is something to read after <see cref="TryWait"/>. It must not block.</summary>
-    public required Action Woken { get; init; }
+    public required Action OnReady { get; init; }
 
-    /// <summary>Only the hub may modify this property, <see cref="Group"/> and <see cref="Place"/>.</summary>
+    /// <summary>Only the hub may modify this property, <see cref="Group"/> and <see cref="IndexInGroup"/>.</summary>
     internal bool IsWaiting { get; set; }
 
     internal WatchGroup? Group { get; set; }
 
-    internal int Place { get; set; }
+    internal int IndexInGroup { get; set; }
 
     /// <summary>
     /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
@@ -56,10 +56,10 @@ internal sealed class Watch : IDisposable
     /// </summary>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes)
     {
-        if (_hub.IsOver || Group is null) return WatchState.Over;
+        if (_hub.IsStopped || Group is null) return WatchState.Closed;
         if (_wasCompacted) return WatchState.Compacted;
         var history = _hub.Source.History;
-        var (start, before, state) = (Next, changes.Count, WatchState.UpToDate);
+        var (start, initialCount, state) = (Next, changes.Count, WatchState.UpToDate);
         var reader = history.ReadFrom(start);
         var (revision, versions, sizeBytes) = (start - 1, 0, 0L);
         while (reader.MoveNext())
@@ -67,7 +67,7 @@ internal sealed class Watch : IDisposable
             var version = reader.Current;
             if (version.ModRevision > revision)
             {
-                if (changes.Count - before >= maxChanges || sizeBytes >= maxBytes || versions >= MaxVersionsPerRead)
+                if (changes.Count - initialCount >= maxChanges || sizeBytes >= maxBytes || versions >= MaxVersionsPerRead)
                 {
                     state = WatchState.Behind;
                     break;
@@ -85,7 +85,7 @@ internal sealed class Watch : IDisposable
         // A concurrent compaction may have dropped versions during the read.
         if (history.Oldest > start)
         {
-            changes.RemoveRange(before, changes.Count - before);
+            changes.RemoveRange(initialCount, changes.Count - initialCount);
             return WatchState.Compacted;
         }
 
@@ -94,14 +94,14 @@ internal sealed class Watch : IDisposable
     }
 
     /// <summary>Returns the version before a change, or null if the key did not exist or the version was compacted.</summary>
-    public KeyVersion? PreviousOf(KeyVersion change) => change.ModRevision > _hub.Source.History.Oldest ? change.Previous : null;
+    public KeyVersion? GetPrevious(KeyVersion change) => change.ModRevision > _hub.Source.History.Oldest ? change.Previous : null;
 
     /// <summary>
-    /// Registers for the next change. If this method returns true, do not read until <see cref="Woken"/> is called. If it returns
+    /// Registers for the next change. If this method returns true, do not read until <see cref="OnReady"/> is called. If it returns
     /// false, a change may already be available, so read again.
     /// </summary>
     public bool TryWait() => _hub.TryWait(this);
 
-    /// <summary>Closes the watch. <see cref="Woken"/> may still be called once.</summary>
+    /// <summary>Closes the watch. <see cref="OnReady"/> may still be called once.</summary>
     public void Dispose() => _hub.Close(this);
 }

@@ -8,7 +8,7 @@ internal sealed class WatchGroup(KeyInterval keys)
 
     public List<Watch> Watches { get; } = [];
 
-    public int Waiting { get; set; }
+    public int WaitingCount { get; set; }
 }
 
 /// <summary>
@@ -17,25 +17,25 @@ internal sealed class WatchGroup(KeyInterval keys)
 /// </summary>
 internal sealed class WatchGroups
 {
-    private readonly Dictionary<KeyInterval, WatchGroup> _ofKeys = new(IntervalEquality.Instance);
-    private readonly Dictionary<KeyInterval, WatchGroup> _ofPrefixes = new(IntervalEquality.Instance);
-    private readonly Dictionary<KeyInterval, WatchGroup> _ofRanges = new(IntervalEquality.Instance);
+    private readonly Dictionary<KeyInterval, WatchGroup> _byKey = new(IntervalEquality.Instance);
+    private readonly Dictionary<KeyInterval, WatchGroup> _byPrefix = new(IntervalEquality.Instance);
+    private readonly Dictionary<KeyInterval, WatchGroup> _byRange = new(IntervalEquality.Instance);
 
     private readonly SortedList<int, int> _prefixLengths = [];
 
-    public IEnumerable<WatchGroup> All => _ofKeys.Values.Concat(_ofPrefixes.Values).Concat(_ofRanges.Values);
+    public IEnumerable<WatchGroup> All => _byKey.Values.Concat(_byPrefix.Values).Concat(_byRange.Values);
 
     public void Add(Watch watch)
     {
         var keys = watch.Options.Keys;
-        var groups = GroupsOf(keys, out var name);
-        if (!groups.TryGetValue(name, out var group))
+        var groups = GetGroups(keys, out var lookupKey);
+        if (!groups.TryGetValue(lookupKey, out var group))
         {
-            groups.Add(name, group = new(keys));
-            if (groups == _ofPrefixes) _prefixLengths[name.Start.Length] = _prefixLengths.GetValueOrDefault(name.Start.Length) + 1;
+            groups.Add(lookupKey, group = new(keys));
+            if (groups == _byPrefix) _prefixLengths[lookupKey.Start.Length] = _prefixLengths.GetValueOrDefault(lookupKey.Start.Length) + 1;
         }
 
-        (watch.Group, watch.Place) = (group, group.Watches.Count);
+        (watch.Group, watch.IndexInGroup) = (group, group.Watches.Count);
         group.Watches.Add(watch);
     }
 
@@ -43,30 +43,30 @@ internal sealed class WatchGroups
     {
         var group = watch.Group!;
         var last = group.Watches[^1];
-        (group.Watches[watch.Place], last.Place) = (last, watch.Place);
+        (group.Watches[watch.IndexInGroup], last.IndexInGroup) = (last, watch.IndexInGroup);
         group.Watches.RemoveAt(group.Watches.Count - 1);
         watch.Group = null;
         if (group.Watches.Count > 0) return;
-        var groups = GroupsOf(group.Keys, out var name);
-        groups.Remove(name);
-        if (groups == _ofPrefixes && --_prefixLengths[name.Start.Length] == 0) _prefixLengths.Remove(name.Start.Length);
+        var groups = GetGroups(group.Keys, out var lookupKey);
+        groups.Remove(lookupKey);
+        if (groups == _byPrefix && --_prefixLengths[lookupKey.Start.Length] == 0) _prefixLengths.Remove(lookupKey.Start.Length);
     }
 
     /// <summary>Collects the groups that contain the key and have waiting watches.</summary>
     public void Find(byte[] key, List<WatchGroup> found)
     {
-        if (_ofKeys.Count > 0 && _ofKeys.TryGetValue(new(key, default), out var own) && own.Waiting > 0) found.Add(own);
+        if (_byKey.Count > 0 && _byKey.TryGetValue(new(key, default), out var exact) && exact.WaitingCount > 0) found.Add(exact);
         for (var i = 0; i < _prefixLengths.Count && _prefixLengths.GetKeyAtIndex(i) is var length && length <= key.Length; i++)
-            if (_ofPrefixes.TryGetValue(new(key.AsMemory(0, length), default), out var group) && group.Waiting > 0) found.Add(group);
-        foreach (var (_, group) in _ofRanges)
-            if (group.Waiting > 0 && group.Keys.Contains(key)) found.Add(group);
+            if (_byPrefix.TryGetValue(new(key.AsMemory(0, length), default), out var group) && group.WaitingCount > 0) found.Add(group);
+        foreach (var (_, group) in _byRange)
+            if (group.WaitingCount > 0 && group.Keys.Contains(key)) found.Add(group);
     }
 
     /// <summary>Returns the dictionary and the lookup key for an interval. A prefix is stored without its range end.</summary>
-    private Dictionary<KeyInterval, WatchGroup> GroupsOf(KeyInterval keys, out KeyInterval name)
+    private Dictionary<KeyInterval, WatchGroup> GetGroups(KeyInterval keys, out KeyInterval lookupKey)
     {
-        name = keys.IsPrefix ? new(keys.Start, default) : keys;
-        return keys.IsSingle ? _ofKeys : name.IsSingle ? _ofPrefixes : _ofRanges;
+        lookupKey = keys.IsPrefix ? new(keys.Start, default) : keys;
+        return keys.IsSingle ? _byKey : lookupKey.IsSingle ? _byPrefix : _byRange;
     }
 
     private sealed class IntervalEquality : IEqualityComparer<KeyInterval>

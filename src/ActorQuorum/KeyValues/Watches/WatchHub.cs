@@ -14,38 +14,38 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private readonly Lock _gate = new();
     private readonly WatchGroups _groups = new();
     private readonly List<WatchGroup> _found = [];
-    private readonly List<Watch> _woken = [];
+    private readonly List<Watch> _ready = [];
     private volatile WatchSource _source = new(history, compacted);
-    private volatile bool _isOver;
+    private volatile bool _isStopped;
     private int _count;
     private int _waiting;
     private int _isScheduled;
 
     /// <summary>All changes up to this revision have been matched against the waiting watches.</summary>
-    private long _compared;
+    private long _matchedRevision;
 
     /// <summary>Schedules an action on another thread. Null selects the thread pool.</summary>
     public Action<Action>? Run { get; set; }
 
     /// <summary>How much recent history a compaction keeps in memory while watches are open.</summary>
-    public long KeptBytes { get; set; } = 64 << 20;
+    public long RetainedBytes { get; set; } = 64 << 20;
 
     public WatchSource Source => _source;
 
-    public bool IsOver => _isOver;
+    public bool IsStopped => _isStopped;
 
     public int Count => Volatile.Read(ref _count);
 
-    private bool HasToCompare => Volatile.Read(ref _waiting) > 0 && _source.History.Revision > Volatile.Read(ref _compared);
+    private bool HasUnmatchedChanges => Volatile.Read(ref _waiting) > 0 && _source.History.Revision > Volatile.Read(ref _matchedRevision);
 
     /// <param name="options">The keys and filters of the watch.</param>
     /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
-    /// <param name="woken">Called on any thread when a waiting watch has something to read. It must not block.</param>
-    public Watch Open(WatchOptions options, long from, Action woken)
+    /// <param name="onReady">Called on any thread when a waiting watch has something to read. It must not block.</param>
+    public Watch Open(WatchOptions options, long from, Action onReady)
     {
         // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
         Interlocked.Increment(ref _count);
-        var watch = new Watch(this, options, from > 0 ? from : _source.History.Revision + 1) { Woken = woken };
+        var watch = new Watch(this, options, from > 0 ? from : _source.History.Revision + 1) { OnReady = onReady };
         lock (_gate) _groups.Add(watch);
         return watch;
     }
@@ -54,7 +54,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// Returns the oldest revision that a compaction must keep for lagging watches, or the current <paramref name="revision"/> if there
     /// are no watches. Only the thread that modifies the store may call this method.
     /// </summary>
-    public long GetOldestNeeded(long revision) => Count == 0 ? revision : _source.History.FindRecent(KeptBytes);
+    public long GetOldestNeeded(long revision) => Count == 0 ? revision : _source.History.FindRecent(RetainedBytes);
 
     /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
     public void Announce()
@@ -65,19 +65,19 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     }
 
     /// <summary>Switches to the history of a newly installed snapshot.</summary>
-    public void Follow(KeyHistory history, CompactedRevision compacted) => _source = new(history, compacted);
+    public void ReplaceSource(KeyHistory history, CompactedRevision compacted) => _source = new(history, compacted);
 
     /// <summary>Closes all watches when the node stops.</summary>
-    public void End()
+    public void Stop()
     {
         var woken = new List<Watch>();
         lock (_gate)
         {
-            _isOver = true;
+            _isStopped = true;
             WakeAll(woken);
         }
 
-        foreach (var watch in woken) watch.Woken();
+        foreach (var watch in woken) watch.OnReady();
     }
 
     /// <summary>
@@ -90,30 +90,30 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         long? progress;
         lock (_gate)
         {
-            while (HasToCompare) Compare(woken);
-            progress = watch.IsWaiting ? Math.Max(_compared, Math.Min(watch.Next - 1, _source.History.Revision)) : null;
+            while (HasUnmatchedChanges) MatchBatch(woken);
+            progress = watch.IsWaiting ? Math.Max(_matchedRevision, Math.Min(watch.Next - 1, _source.History.Revision)) : null;
         }
 
-        foreach (var other in woken) other.Woken();
+        foreach (var other in woken) other.OnReady();
         return progress;
     }
 
-    void IThreadPoolWorkItem.Execute() => CompareAll();
+    void IThreadPoolWorkItem.Execute() => MatchAll();
 
     /// <summary>Marks a watch as waiting. Returns false if it may have unread changes.</summary>
     internal bool TryWait(Watch watch)
     {
         lock (_gate)
         {
-            if (_isOver || watch.Group is null) return false;
-            if (_waiting == 0) _compared = Math.Min(watch.Next - 1, _source.History.Revision);
-            else if (_compared >= watch.Next) return false;
+            if (_isStopped || watch.Group is null) return false;
+            if (_waiting == 0) _matchedRevision = Math.Min(watch.Next - 1, _source.History.Revision);
+            else if (_matchedRevision >= watch.Next) return false;
             watch.IsWaiting = true;
-            watch.Group.Waiting++;
+            watch.Group.WaitingCount++;
             Interlocked.Increment(ref _waiting);
         }
 
-        if (HasToCompare) Schedule();
+        if (HasUnmatchedChanges) Schedule();
         return true;
     }
 
@@ -132,40 +132,40 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private void Schedule()
     {
         if (Interlocked.Exchange(ref _isScheduled, 1) == 1) return;
-        if (Run is { } run) run(CompareAll);
+        if (Run is { } run) run(MatchAll);
         else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
     /// <summary>Matches all new changes against the waiting watches. Runs on one thread at a time.</summary>
-    private void CompareAll()
+    private void MatchAll()
     {
         do
         {
-            while (HasToCompare)
+            while (HasUnmatchedChanges)
             {
                 // Release the lock between batches, so that other callers are not blocked for long.
-                lock (_gate) Compare(_woken);
-                foreach (var watch in _woken) watch.Woken();
-                _woken.Clear();
+                lock (_gate) MatchBatch(_ready);
+                foreach (var watch in _ready) watch.OnReady();
+                _ready.Clear();
             }
 
             Interlocked.Exchange(ref _isScheduled, 0);
         }
-        while (HasToCompare && Interlocked.Exchange(ref _isScheduled, 1) == 0);
+        while (HasUnmatchedChanges && Interlocked.Exchange(ref _isScheduled, 1) == 0);
     }
 
-    private void Compare(List<Watch> woken)
+    private void MatchBatch(List<Watch> woken)
     {
-        var (source, first, versions) = (_source, _compared + 1, 0);
+        var (source, first, versions) = (_source, _matchedRevision + 1, 0);
         var reader = source.History.ReadFrom(first);
-        var compared = reader.Latest;
+        var matchedRevision = reader.Latest;
         while (reader.MoveNext())
         {
             var change = reader.Current;
             if (++versions > VersionsPerTurn && change.ModRevision > first)
             {
                 // Stop at a revision boundary. The next batch starts again at the beginning of this revision.
-                compared = change.ModRevision - 1;
+                matchedRevision = change.ModRevision - 1;
                 break;
             }
 
@@ -176,7 +176,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
         // Changes were compacted before they could be matched. Wake every watch, so that each can check whether it is affected.
         if (source.History.Oldest > first) WakeAll(woken);
-        Volatile.Write(ref _compared, compared);
+        Volatile.Write(ref _matchedRevision, matchedRevision);
     }
 
     private void Wake(WatchGroup group, KeyVersion change, long first, List<Watch> woken)
@@ -195,7 +195,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         {
             foreach (var watch in group.Watches)
             {
-                if (watch.IsWaiting) Wake(watch, _compared + 1, woken);
+                if (watch.IsWaiting) Wake(watch, _matchedRevision + 1, woken);
             }
         }
     }
@@ -211,7 +211,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private void StopWaiting(Watch watch)
     {
         watch.IsWaiting = false;
-        watch.Group!.Waiting--;
+        watch.Group!.WaitingCount--;
         Interlocked.Decrement(ref _waiting);
     }
 }

@@ -80,24 +80,24 @@ internal static partial class MessageEncoding
 
     private static Beat FromWire(Wire.Beat m, in MessageHeader header) => new(
         header.From, header.To, Number(m.Sequence), Time(m.SentAt), Time(m.EchoedAt), Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter),
-        new MemberId(m.Master), Choice((int)m.ClaimState, ClaimState.Resigned),
+        new MemberId(m.Master), ToEnum((int)m.ClaimState, ClaimState.Resigned),
         new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)),
-        new MemberId(m.Vote), Choice((int)m.Metric, VotingMetric.LowestPort), Number(m.Counter),
+        new MemberId(m.Vote), ToEnum((int)m.Metric, VotingMetric.LowestPort), Number(m.Counter),
         new FormationId(Number(m.JoiningFoundedMs), m.JoiningSalt), Number(m.OpenSince),
-        Choice((int)m.Participation, Participation.Abstaining), m.ContactsHash);
+        ToEnum((int)m.Participation, Participation.Abstaining), m.ContactsHash);
 
     /// <summary>The core looks members up by binary search, so they must be sorted.</summary>
     private static RosterUpdate FromWire(Wire.RosterUpdate m, in MessageHeader header)
     {
         CheckCount(m.Members.Count);
         CheckCount(m.Before.Count);
-        CheckAscends([.. m.Members.Select(member => member.Id)]);
-        CheckAscends([.. m.Before]);
+        CheckAscending([.. m.Members.Select(member => member.Id)]);
+        CheckAscending([.. m.Before]);
         var members = m.Members.Select(member => new RosterEntry(FromWire(member), Number(member.Since))).ToImmutableArray();
         var before = m.Before.Select(id => new MemberId(id)).ToImmutableArray();
         return new RosterUpdate(
             header.From, header.To, Number(m.Sequence), Time(m.SentAt), Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter),
-            Choice((int)m.ClaimState, ClaimState.Resigned),
+            ToEnum((int)m.ClaimState, ClaimState.Resigned),
             new Roster(new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)), members, before));
     }
 
@@ -118,7 +118,7 @@ internal static partial class MessageEncoding
         }
 
         return new Refusal(
-            header.From, header.To, Choice((int)m.Why, RefusalReason.Full), m.Holder is { } holder ? FromWire(holder) : null,
+            header.From, header.To, ToEnum((int)m.Why, RefusalReason.Full), m.Holder is { } holder ? FromWire(holder) : null,
             Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter));
     }
 
@@ -126,8 +126,8 @@ internal static partial class MessageEncoding
     {
         var member = new VotingMember(
             new MemberId(m.Id), m.Name, m.Host, (int)Math.Min(m.Port, int.MaxValue), (long)Math.Min(m.BirthMs, long.MaxValue));
-        return PeerContact.Validate(member) is { } rejection
-            ? throw new MalformedMessageException($"it contains an invalid member: {rejection}")
+        return PeerContact.Validate(member) is { } error
+            ? throw new MalformedMessageException($"it contains an invalid member: {error}")
             : member;
     }
 
@@ -138,7 +138,7 @@ internal static partial class MessageEncoding
 
     private static TimeSpan Time(ulong ticks) => new(Number(ticks));
 
-    private static void CheckAscends(ReadOnlySpan<ulong> ids)
+    private static void CheckAscending(ReadOnlySpan<ulong> ids)
     {
         for (var i = 1; i < ids.Length; i++)
         {

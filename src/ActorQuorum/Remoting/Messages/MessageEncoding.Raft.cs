@@ -84,7 +84,7 @@ internal static partial class MessageEncoding
         foreach (var wire in m.Entries)
         {
             var entry = new Entry(
-                Number(wire.Index), Number(wire.Term), Choice((int)wire.Kind, EntryKind.Configuration), wire.Payload.Memory);
+                Number(wire.Index), Number(wire.Term), ToEnum((int)wire.Kind, EntryKind.Configuration), wire.Payload.Memory);
             if (entry.Index != lastIndex + 1 || entry.Term < lastTerm || entry.Term > term)
             {
                 throw new MalformedMessageException(
@@ -144,7 +144,7 @@ internal static partial class MessageEncoding
         }
 
         return new Introduction(
-            Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Choice((int)m.Phase, FoundingPhase.Proven), view)
+            Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, ToEnum((int)m.Phase, FoundingPhase.Proven), view)
         {
             Contact = m.Contact is { } contact
                 ? new MemberContact(ContactText(contact.Name), ContactText(contact.Peer), ContactText(contact.Client))
@@ -155,9 +155,9 @@ internal static partial class MessageEncoding
     private static int Group(uint group) =>
         group <= int.MaxValue ? (int)group : throw new MalformedMessageException($"the group {group} is out of range");
 
-    private static string ContactText(string text) => Encoding.UTF8.GetByteCount(text) <= MemberContact.TextSizeBytes
+    private static string ContactText(string text) => Encoding.UTF8.GetByteCount(text) <= MemberContact.MaxTextBytes
         ? text
-        : throw new MalformedMessageException($"a member's name or address exceeds {MemberContact.TextSizeBytes} bytes");
+        : throw new MalformedMessageException($"a member's name or address exceeds {MemberContact.MaxTextBytes} bytes");
 
     private static void CheckCount(int members)
     {

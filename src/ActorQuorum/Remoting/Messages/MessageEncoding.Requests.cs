@@ -16,7 +16,7 @@ internal static partial class MessageEncoding
 
     private static Wire.ForwardReply ToWire(ForwardReply reply)
     {
-        if (!reply.IsWhole)
+        if (!reply.IsValid)
         {
             throw new ArgumentException("A ForwardReply must have exactly one of a result, a read index and an error.", nameof(reply));
         }
@@ -38,7 +38,7 @@ internal static partial class MessageEncoding
     }
 
     private static Forward FromWire(Wire.Forward m) => new(
-        Number(m.RequestId), Choice((int)m.Kind, RequestKind.Lease), m.Payload.Memory,
+        Number(m.RequestId), ToEnum((int)m.Kind, RequestKind.Lease), m.Payload.Memory,
         m.TimeoutTicks <= (ulong)TimeoutLimit.Ticks
             ? new TimeSpan((long)m.TimeoutTicks)
             : throw new MalformedMessageException($"a timeout of {m.TimeoutTicks} ticks exceeds {TimeoutLimit}"));
@@ -51,7 +51,7 @@ internal static partial class MessageEncoding
             ? new CommandResult(r.Code, r.HasError ? r.Error : null, Number(r.Revision), r.Payload.Memory)
             : null;
         var reply = new ForwardReply(Number(m.RequestId), result, FromWire(m.Error), m.HasDetail ? m.Detail : null, Number(m.ReadIndex));
-        return reply.IsWhole
+        return reply.IsValid
             ? reply
             : throw new MalformedMessageException(
                 "the answer to a request does not have exactly one of a result, a read index and an error");
@@ -60,15 +60,15 @@ internal static partial class MessageEncoding
     /// <summary>Names are looked up by binary search, so they must be sorted.</summary>
     private static ProcessorsReply FromWire(Wire.ProcessorsReply m)
     {
-        if (m.Names.Count > ProcessorSet.CountLimit)
+        if (m.Names.Count > ProcessorSet.MaxCount)
         {
-            throw new MalformedMessageException($"a member has {m.Names.Count} processors, more than {ProcessorSet.CountLimit}");
+            throw new MalformedMessageException($"a member has {m.Names.Count} processors, more than {ProcessorSet.MaxCount}");
         }
 
         string? previous = null;
         foreach (var name in m.Names)
         {
-            if (!ProcessFields.IsName(Encoding.UTF8.GetBytes(name)))
+            if (!ProcessFields.IsValidName(Encoding.UTF8.GetBytes(name)))
             {
                 throw new MalformedMessageException($"a text of {name.Length} characters is not the name of a processor");
             }

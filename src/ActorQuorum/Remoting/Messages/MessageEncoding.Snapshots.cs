@@ -43,6 +43,6 @@ internal static partial class MessageEncoding
     private static SnapshotChunk FromWire(Wire.SnapshotChunk m) => new(m.Transfer, Number(m.Offset), m.Crc, m.Bytes.Memory);
 
     private static SnapshotProgress FromWire(Wire.SnapshotProgress m) => new(
-        m.Transfer, Number(m.Offset), Choice((int)m.Receipt, SnapshotReceipt.Refused),
+        m.Transfer, Number(m.Offset), ToEnum((int)m.Receipt, SnapshotReceipt.Refused),
         m.HasDetail ? m.Detail[..Math.Min(m.Detail.Length, DetailLimitCharacters)] : null);
 }

@@ -49,16 +49,16 @@ internal static partial class MessageEncoding
 
     private static SummaryReply FromWire(Wire.SummaryReply m)
     {
-        if (m.Version.Length > NodeSummary.VersionLimit)
+        if (m.Version.Length > NodeSummary.MaxVersionLength)
             throw new MalformedMessageException(
-                $"a version has {m.Version.Length} characters, but the limit is {NodeSummary.VersionLimit}");
+                $"a version has {m.Version.Length} characters, but the limit is {NodeSummary.MaxVersionLength}");
         if (m.Elections.Count > ElectionHistory.Limit)
             throw new MalformedMessageException(
                 $"a summary has {m.Elections.Count} elections, but the limit is {ElectionHistory.Limit}");
         return new(Number(m.Number), new()
         {
             Version = m.Version,
-            Role = Choice((int)m.Role, Role.Leader),
+            Role = ToEnum((int)m.Role, Role.Leader),
             Term = Number(m.Term),
             Leader = new(m.Leader),
             CanVote = m.CanVote,
@@ -76,7 +76,7 @@ internal static partial class MessageEncoding
     }
 
     private static ElectionRecord FromWire(Wire.Election m) => new(
-        Number(m.Term), new(m.Leader), Duration(m.AgeMs), Choice((int)m.Cause, ElectionCause.HandedOver),
+        Number(m.Term), new(m.Leader), Duration(m.AgeMs), ToEnum((int)m.Cause, ElectionCause.HandedOver),
         new(m.Previous), Duration(m.SilenceMs));
 
     private static ImmutableArray<long> Durations(RepeatedField<ulong> counts) => counts.Count == DurationBuckets.Seconds.Length + 1

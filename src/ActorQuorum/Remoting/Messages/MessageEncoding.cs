@@ -27,7 +27,7 @@ internal static partial class MessageEncoding
 
     /// <summary>Returns a message's manifest, a two-letter code for its kind.</summary>
     /// <exception cref="ArgumentException">This kind of message cannot be sent.</exception>
-    public static string KindOf(PeerMessage message) => message switch
+    public static string GetManifest(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries } => "AE",
         Consensus { Message: AppendEntriesReply } => "AR",
@@ -144,7 +144,7 @@ internal static partial class MessageEncoding
         "SO" => FromWire(Parse(Wire.SnapshotOffer.Parser, body)),
         "SC" => FromWire(Parse(Wire.SnapshotChunk.Parser, body)),
         "SP" => FromWire(Parse(Wire.SnapshotProgress.Parser, body)),
-        "BA" => FromWire(Parse(Wire.Ballot.Parser, WithFewFields(body)), header),
+        "BA" => FromWire(Parse(Wire.Ballot.Parser, CheckFieldCount(body)), header),
         "HI" => Greeting.Instance,
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
     };
@@ -159,7 +159,7 @@ internal static partial class MessageEncoding
             Forwards = { batch.Forwards.Select(ToWire) }, Replies = { batch.Replies.Select(ToWire) },
         },
         ProcessorsRequest(var number) => new Wire.ProcessorsRequest { Number = (ulong)number },
-        ProcessorsReply told => new Wire.ProcessorsReply { Number = (ulong)told.Number, Names = { told.Names } },
+        ProcessorsReply reply => new Wire.ProcessorsReply { Number = (ulong)reply.Number, Names = { reply.Names } },
         SpaceShortage => new Wire.SpaceShortage(),
         DigestRequest m => new Wire.DigestRequest
         {
@@ -211,15 +211,15 @@ internal static partial class MessageEncoding
         }
     }
 
-    private static ReadOnlySpan<byte> WithFewFields(ReadOnlySpan<byte> message) =>
-        WireReader.HasMoreFields(message, BallotFieldLimit)
+    private static ReadOnlySpan<byte> CheckFieldCount(ReadOnlySpan<byte> message) =>
+        WireReader.ExceedsFieldCount(message, BallotFieldLimit)
             ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields")
             : message;
 
     private static long Number(ulong value) =>
         value < NumberLimit ? (long)value : throw new MalformedMessageException($"the number {value} is negative or out of range");
 
-    private static T Choice<T>(int value, T last)
+    private static T ToEnum<T>(int value, T last)
         where T : struct, Enum =>
         (uint)value <= (uint)Unsafe.BitCast<T, int>(last)
             ? Unsafe.BitCast<int, T>(value)

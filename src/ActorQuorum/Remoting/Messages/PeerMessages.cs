@@ -44,7 +44,7 @@ internal sealed record ForwardReply(long RequestId, CommandResult? Result, Quoru
     : PeerMessage
 {
     /// <summary>Whether exactly one of the result, the read index and the error is set.</summary>
-    public bool IsWhole => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
+    public bool IsValid => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
 }
 
 /// <summary>The requests and replies that one turn produced for the same member.</summary>

@@ -15,7 +15,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
 
     public override int Identifier => Id;
 
-    public override string Manifest(object o) => MessageEncoding.KindOf(((PeerEnvelope)o).Message);
+    public override string Manifest(object o) => MessageEncoding.GetManifest(((PeerEnvelope)o).Message);
 
     public override byte[] ToBinary(object obj)
     {
@@ -26,7 +26,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
     public override object FromBinary(byte[] bytes, string manifest)
     {
         // Resolved lazily, because Akka creates serializers before extensions are available.
-        _inbound ??= InboundPeers.Of(system);
+        _inbound ??= InboundPeers.Get(system);
         return _inbound.Receive(manifest, bytes);
     }
 }

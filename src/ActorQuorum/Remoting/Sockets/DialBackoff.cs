@@ -21,16 +21,16 @@ internal sealed class DialBackoff(TimeProvider time)
     public async Task WaitAsync(Address address, CancellationToken cancellationToken)
     {
         Task reset;
-        TimeSpan rest;
+        TimeSpan remaining;
         lock (_gate)
         {
             if (!_failures.TryGetValue(address, out var last)) return;
-            rest = last.Delay - time.GetElapsedTime(last.FailedAt);
+            remaining = last.Delay - time.GetElapsedTime(last.FailedAt);
             reset = _reset.Task;
         }
 
-        if (rest <= TimeSpan.Zero) return;
-        await reset.WaitAsync(rest, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (remaining <= TimeSpan.Zero) return;
+        await reset.WaitAsync(remaining, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void OnFailed(Address address)

@@ -22,7 +22,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
 
     /// <summary>Whether the first frame of a connection has arrived.</summary>
     /// <exception cref="IOException">The received bytes cannot be Akka's handshake.</exception>
-    public bool HasFirst()
+    public bool HasFirstFrame()
     {
         if (_end - _start < PrefixBytes) return false;
         var length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_start));

@@ -12,22 +12,22 @@ internal sealed class PendingConnections(int limit)
     private readonly Lock _gate = new();
     private readonly List<PendingConnection> _oldestFirst = [];
 
-    /// <summary>Adds a connection. If it is evicted later, <paramref name="greeting"/> is cancelled.</summary>
-    public PendingConnection Add(IPAddress from, CancellationTokenSource greeting)
+    /// <summary>Adds a connection. If it is evicted later, <paramref name="handshake"/> is cancelled.</summary>
+    public PendingConnection Add(IPAddress from, CancellationTokenSource handshake)
     {
-        var added = new PendingConnection(HostOf(from), greeting);
-        PendingConnection? ended = null;
+        var added = new PendingConnection(GetHostKey(from), handshake);
+        PendingConnection? evicted = null;
         lock (_gate)
         {
             _oldestFirst.Add(added);
             if (_oldestFirst.Count > limit)
             {
-                ended = _oldestFirst.GroupBy(connection => connection.Host).MaxBy(host => host.Count())!.First();
-                _oldestFirst.Remove(ended);
+                evicted = _oldestFirst.GroupBy(connection => connection.Host).MaxBy(host => host.Count())!.First();
+                _oldestFirst.Remove(evicted);
             }
         }
 
-        if (ended is not null) _ = CancelAsync(ended.Greeting);
+        if (evicted is not null) _ = CancelAsync(evicted.Handshake);
         return added;
     }
 
@@ -39,17 +39,17 @@ internal sealed class PendingConnections(int limit)
     /// <summary>
     /// Returns a key that identifies a host. An IPv6 host can use any address in its /64 network, so only that prefix counts.
     /// </summary>
-    private static ulong HostOf(IPAddress from)
+    private static ulong GetHostKey(IPAddress from)
     {
         var address = from.MapToIPv6();
         return BitConverter.ToUInt64(address.GetAddressBytes(), address.IsIPv4MappedToIPv6 ? sizeof(ulong) : 0);
     }
 
-    private static async Task CancelAsync(CancellationTokenSource greeting)
+    private static async Task CancelAsync(CancellationTokenSource handshake)
     {
         try
         {
-            await greeting.CancelAsync().ConfigureAwait(false);
+            await handshake.CancelAsync().ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
         {
@@ -58,4 +58,4 @@ internal sealed class PendingConnections(int limit)
     }
 }
 
-internal sealed record PendingConnection(ulong Host, CancellationTokenSource Greeting);
+internal sealed record PendingConnection(ulong Host, CancellationTokenSource Handshake);

@@ -8,7 +8,7 @@ namespace ActorQuorum.Remoting.Sockets;
 internal sealed class SendBuffer
 {
     private const int InitialBytes = 16 << 10;
-    private const int KeptBytes = 128 << 10;
+    private const int MaxRetainedBytes = 128 << 10;
 
     private byte[] _bytes = [];
 
@@ -29,7 +29,7 @@ internal sealed class SendBuffer
     public void Clear()
     {
         Count = 0;
-        if (_bytes.Length > KeptBytes) Release();
+        if (_bytes.Length > MaxRetainedBytes) Release();
     }
 
     public void Release()

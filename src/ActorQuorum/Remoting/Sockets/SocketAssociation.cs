@@ -149,7 +149,7 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             Fail("stall", $"it has not read any data for {_transport.Options.StallTimeout.TotalSeconds:0.#} s");
         }
-        catch (Exception cause) when (IsEnd(cause))
+        catch (Exception cause) when (IsDisconnect(cause))
         {
             Close(DisassociateInfo.Unknown);
         }
@@ -182,7 +182,7 @@ internal sealed class SocketAssociation : AssociationHandle
             var reader = await ReadHandlerSource.Task.WaitAsync(_transport.Options.HandshakeTimeout).ConfigureAwait(false);
             do
             {
-                var frames = _received.TakeComplete(_transport.Options.FrameBytes + HeaderBytes);
+                var frames = _received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes);
                 while (frames.Length > 0) reader.Notify(new InboundPayload(FrameBuffer.Split(ref frames)));
                 await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
             }
@@ -192,7 +192,7 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             Fail("size", cause.Message);
         }
-        catch (Exception cause) when (cause is TimeoutException || IsEnd(cause))
+        catch (Exception cause) when (cause is TimeoutException || IsDisconnect(cause))
         {
             // The finally block closes the connection.
         }
@@ -209,6 +209,6 @@ internal sealed class SocketAssociation : AssociationHandle
         Close(DisassociateInfo.Unknown);
     }
 
-    private static bool IsEnd(Exception cause) =>
+    private static bool IsDisconnect(Exception cause) =>
         cause is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 }

@@ -34,10 +34,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         Config = config;
         SchemeIdentifier = "tcp";
         Options = new SocketTransportOptions(config);
-        MaximumPayloadBytes = Options.FrameBytes;
+        MaximumPayloadBytes = Options.MaxFrameBytes;
         _log = Logging.GetLogger(system, typeof(SocketTransport));
         _identity = TlsIdentity.Load(config.GetConfig("tls"), OnReload);
-        _pending = new PendingConnections(Options.PendingConnections);
+        _pending = new PendingConnections(Options.MaxPendingConnections);
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
     }
 
@@ -49,13 +49,13 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
-        var given = System.Settings.Setup.Get<ListeningSocketSetup>();
-        var listening = given.HasValue
-            ? given.Value.Socket
+        var socketSetup = System.Settings.Setup.Get<ListeningSocketSetup>();
+        var listening = socketSetup.HasValue
+            ? socketSetup.Value.Socket
             : await PeerSockets.ListenAsync(Options.Listen, _stopping.Token).ConfigureAwait(false);
-        CheckStrangers(listening);
+        CheckExposure(listening);
         var port = Options.Port != 0 ? Options.Port : ((IPEndPoint)listening.LocalEndPoint!).Port;
-        _local = AddressOf(Options.Host, port);
+        _local = CreateAddress(Options.Host, port);
         var listener = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = AcceptAsync(listening, listener.Task);
         return (_local, listener);
@@ -95,7 +95,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     /// <summary>Without TLS, anyone can impersonate a member, so a non-loopback address requires an explicit opt-in.</summary>
-    private void CheckStrangers(Socket listening)
+    private void CheckExposure(Socket listening)
     {
         var address = (IPEndPoint)listening.LocalEndPoint!;
         if (_identity is not null || IPAddress.IsLoopback(address.Address)) return;
@@ -129,11 +129,11 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     private async Task<AssociationHandle> DialAsync(Address remoteAddress)
     {
-        using var dialling = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        dialling.CancelAfter(Options.ConnectTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        timeout.CancelAfter(Options.ConnectTimeout);
         var host = remoteAddress.Host.Trim('[', ']');
         var at = new HostAndPort(host, remoteAddress.Port ?? 0);
-        var socket = await PeerSockets.DialAsync(at, Interlocked.Increment(ref _dials) & int.MaxValue, Options.StallTimeout, dialling.Token)
+        var socket = await PeerSockets.DialAsync(at, Interlocked.Increment(ref _dials) & int.MaxValue, Options.StallTimeout, timeout.Token)
             .ConfigureAwait(false);
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         string? refusal = null;
@@ -141,10 +141,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         {
             if (_identity is not null)
             {
-                var secured = new SslStream(stream);
-                stream = secured;
-                var tls = _identity.Current.ForDialler(host, reason => refusal = reason);
-                await secured.AuthenticateAsClientAsync(tls, dialling.Token).ConfigureAwait(false);
+                var sslStream = new SslStream(stream);
+                stream = sslStream;
+                var tls = _identity.Current.CreateClientOptions(host, reason => refusal = reason);
+                await sslStream.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
             }
 
             return Open(stream, new FrameBuffer(stream), remoteAddress);
@@ -161,7 +161,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     private async Task AcceptAsync(Socket listening, Task<IAssociationEventListener> whenReady)
     {
-        using var held = listening;
+        using var ownedSocket = listening;
         try
         {
             var listener = await whenReady.WaitAsync(_stopping.Token).ConfigureAwait(false);
@@ -169,7 +169,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             {
                 try
                 {
-                    _ = GreetAsync(await listening.AcceptAsync(_stopping.Token).ConfigureAwait(false), listener);
+                    _ = HandshakeAsync(await listening.AcceptAsync(_stopping.Token).ConfigureAwait(false), listener);
                 }
                 catch (SocketException cause)
                 {
@@ -186,32 +186,32 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     /// <summary>Passes a connection to Akka only after the peer has authenticated and sent its first frame.</summary>
-    private async Task GreetAsync(Socket socket, IAssociationEventListener listener)
+    private async Task HandshakeAsync(Socket socket, IAssociationEventListener listener)
     {
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         var received = default(FrameBuffer);
         var caller = (socket.RemoteEndPoint as IPEndPoint) ?? new IPEndPoint(IPAddress.None, 0);
-        var remote = AddressOf(caller.Address.ToString(), caller.Port);
-        using var greeting = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        greeting.CancelAfter(Options.HandshakeTimeout);
-        var pending = _pending.Add(caller.Address, greeting);
+        var remote = CreateAddress(caller.Address.ToString(), caller.Port);
+        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        handshake.CancelAfter(Options.HandshakeTimeout);
+        var pending = _pending.Add(caller.Address, handshake);
         string? refusal = null;
         try
         {
-            if (!HasRoomFor(remote)) throw new IOException($"{Options.Connections} connections are already open");
+            if (!TryMakeRoomFor(remote)) throw new IOException($"{Options.MaxConnections} connections are already open");
             PeerSockets.Tune(socket, Options.StallTimeout);
             if (_identity is not null)
             {
-                var secured = new SslStream(stream);
-                stream = secured;
-                var tls = _identity.Current.ForListener(reason => refusal = reason);
-                await secured.AuthenticateAsServerAsync(tls, greeting.Token).ConfigureAwait(false);
+                var sslStream = new SslStream(stream);
+                stream = sslStream;
+                var tls = _identity.Current.CreateServerOptions(reason => refusal = reason);
+                await sslStream.AuthenticateAsServerAsync(tls, handshake.Token).ConfigureAwait(false);
             }
 
             received = new FrameBuffer(stream);
-            while (!received.HasFirst())
+            while (!received.HasFirstFrame())
             {
-                if (await received.FillAsync(greeting.Token).ConfigureAwait(false)) continue;
+                if (await received.FillAsync(handshake.Token).ConfigureAwait(false)) continue;
                 throw new IOException("it ended before its first message");
             }
 
@@ -240,9 +240,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// Returns whether another connection is allowed. At the limit, closes a connection of the host that has the most, so that a
     /// single host cannot lock out the others.
     /// </summary>
-    private bool HasRoomFor(Address remote)
+    private bool TryMakeRoomFor(Address remote)
     {
-        if (_open.Count < Options.Connections) return true;
+        if (_open.Count < Options.MaxConnections) return true;
         var busiest = _open.Keys.GroupBy(association => association.RemoteAddress.Host).MaxBy(host => host.Count());
         if (busiest is null || busiest.Key == remote.Host) return false;
         busiest.First().Close(DisassociateInfo.Unknown);
@@ -259,5 +259,5 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     // Akka writes and reads addresses as URIs.
-    private Address AddressOf(string host, int port) => new(SchemeIdentifier, System.Name, new HostAndPort(host, port).UriHost, port);
+    private Address CreateAddress(string host, int port) => new(SchemeIdentifier, System.Name, new HostAndPort(host, port).UriHost, port);
 }

@@ -19,7 +19,7 @@ internal sealed class SocketTransportOptions(Config config)
 
     public bool IsInsecure { get; } = config.GetBoolean("insecure");
 
-    public int FrameBytes { get; } = (int)(config.GetByteSize("maximum-frame-size") ?? 0);
+    public int MaxFrameBytes { get; } = (int)(config.GetByteSize("maximum-frame-size") ?? 0);
 
     public TimeSpan ConnectTimeout { get; } = config.GetTimeSpan("connection-timeout");
 
@@ -29,9 +29,9 @@ internal sealed class SocketTransportOptions(Config config)
 
     public long SendQueueBytes { get; } = config.GetByteSize("send-queue") ?? 0;
 
-    public int PendingConnections { get; } = config.GetInt("pending-connections");
+    public int MaxPendingConnections { get; } = config.GetInt("pending-connections");
 
-    public int Connections { get; } = config.GetInt("connections");
+    public int MaxConnections { get; } = config.GetInt("connections");
 }
 
 internal sealed class ListeningSocketSetup(Socket socket) : Setup

@@ -10,12 +10,12 @@ internal sealed class TlsIdentity
 {
     private const string Section = "akka.remote.socket.tls";
 
-    private readonly SslStreamCertificateContext _own;
+    private readonly SslStreamCertificateContext _certificate;
     private readonly X509Certificate2Collection _authorities;
 
-    private TlsIdentity(SslStreamCertificateContext own, X509Certificate2Collection authorities)
+    private TlsIdentity(SslStreamCertificateContext certificate, X509Certificate2Collection authorities)
     {
-        _own = own;
+        _certificate = certificate;
         _authorities = authorities;
     }
 
@@ -41,7 +41,7 @@ internal sealed class TlsIdentity
         return new(files, ReadAll, onReload, TimeProvider.System);
 
         TlsIdentity ReadAll() => new(
-            Read(config, "certificate.path", file => CertificateFile.ReadOwn(file, key, password)),
+            Read(config, "certificate.path", file => CertificateFile.ReadWithPrivateKey(file, key, password)),
             Read(config, "authority.path", CertificateFile.ReadAuthorities));
     }
 
@@ -50,41 +50,41 @@ internal sealed class TlsIdentity
     /// that the CA issued for the host.
     /// </summary>
     /// <param name="host">The host.</param>
-    /// <param name="refused">Called with the reason if the other side's certificate is refused.</param>
-    public SslClientAuthenticationOptions ForDialler(string host, Action<string> refused) => new()
+    /// <param name="onRefused">Called with the reason if the other side's certificate is refused.</param>
+    public SslClientAuthenticationOptions CreateClientOptions(string host, Action<string> onRefused) => new()
     {
         TargetHost = host,
-        ClientCertificateContext = _own,
+        ClientCertificateContext = _certificate,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) => IsAccepted(
             Validate(certificate, chain)
                 ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? $"its certificate is not valid for {host}" : null),
-            refused),
+            onRefused),
     };
 
     /// <summary>
     /// Returns the options for an incoming connection. Both sides must present a certificate issued by the CA.
     /// </summary>
-    /// <param name="refused">Called with the reason if the other side's certificate is refused.</param>
-    public SslServerAuthenticationOptions ForListener(Action<string> refused) => new()
+    /// <param name="onRefused">Called with the reason if the other side's certificate is refused.</param>
+    public SslServerAuthenticationOptions CreateServerOptions(Action<string> onRefused) => new()
     {
-        ServerCertificateContext = _own,
+        ServerCertificateContext = _certificate,
         ClientCertificateRequired = true,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAccepted(Validate(certificate, chain), refused),
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAccepted(Validate(certificate, chain), onRefused),
     };
 
-    private static bool IsAccepted(string? rejection, Action<string> refused)
+    private static bool IsAccepted(string? refusal, Action<string> onRefused)
     {
-        if (rejection is not null) refused(rejection);
-        return rejection is null;
+        if (refusal is not null) onRefused(refusal);
+        return refusal is null;
     }
 
     /// <summary>
     /// Returns why a certificate does not prove membership, or null if it does. The CA must have signed it, either directly or
     /// through intermediate certificates that the peer presented.
     /// </summary>
-    private string? Validate(X509Certificate? certificate, X509Chain? shown)
+    private string? Validate(X509Certificate? certificate, X509Chain? presentedChain)
     {
         if (certificate is not X509Certificate2 member) return "it presented no certificate";
 
@@ -92,7 +92,7 @@ internal sealed class TlsIdentity
         // chain that requires server authentication, so that a user cannot pose as a member.
         using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(_authorities) };
         chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ServerPurpose);
-        if (shown is not null) chain.ChainPolicy.ExtraStore.AddRange(shown.ChainPolicy.ExtraStore);
+        if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
         return chain.Build(member) ? null : CertificateFile.Explain(
             member, chain, "its certificate is a user's, not a member's",
             "its certificate is not signed by this cluster's certificate authority");

@@ -62,8 +62,8 @@ public sealed class CheckQuorumTests
         Candidates.MakeSettledLeader(node);
         for (var beat = 0; beat < 20; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            foreach (var number in new[] { 2, 3 }) node.Hear(node.Peer(number).Confirms(1, 1, canVote: false));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            foreach (var number in new[] { 2, 3 }) node.Receive(node.Peer(number).Confirms(1, 1, canVote: false));
         }
 
         node.Role.ShouldNotBe(Role.Leader);

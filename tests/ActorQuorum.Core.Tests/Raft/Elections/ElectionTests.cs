@@ -41,7 +41,7 @@ public sealed class ElectionTests
         for (var votes = 1; votes < members; votes++)
         {
             node.Role.ShouldBe(votes < quorum ? Role.Candidate : Role.Leader, $"{votes} votes of {members}");
-            node.Hear(node.Peer(votes + 1).Votes(node.Term));
+            node.Receive(node.Peer(votes + 1).Votes(node.Term));
         }
 
         node.Role.ShouldBe(Role.Leader);
@@ -60,7 +60,7 @@ public sealed class ElectionTests
         {
             var count = (ulong)holding;
             membership.IsQuorum(id => id.Value <= count).ShouldBe(holding >= quorum);
-            membership.QuorumOf(id => id.Value <= count ? 7 : 3).ShouldBe(holding >= quorum ? 7 : 3);
+            membership.GetQuorumIndex(id => id.Value <= count ? 7 : 3).ShouldBe(holding >= quorum ? 7 : 3);
         }
     }
 
@@ -81,11 +81,11 @@ public sealed class ElectionTests
     public void A_node_votes_once_per_term()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
-        node.Hear(node.Peer(3).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(3).AsksVote(5));
         node.Sync();
-        node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(2).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         node.Core.Vote.ShouldBe(CoreCluster.Id(2));
     }
 
@@ -93,20 +93,20 @@ public sealed class ElectionTests
     public void A_repeated_request_from_the_same_candidate_gets_the_same_answer()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
-        node.Hear(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
         node.Sync();
-        node.Peer(2).Takes().OfType<RequestVoteReply>().ShouldAllBe(r => r.IsGranted);
+        node.Peer(2).Take().OfType<RequestVoteReply>().ShouldAllBe(r => r.IsGranted);
     }
 
     [Fact]
     public void A_vote_does_not_block_the_next_term()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
-        node.Hear(node.Peer(3).AsksVote(6));
+        node.Receive(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(3).AsksVote(6));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
         node.State.ShouldBe(node.State with { Term = 6, Vote = CoreCluster.Id(3) });
     }
 
@@ -114,13 +114,13 @@ public sealed class ElectionTests
     public void A_vote_survives_a_restart()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
         node.Sync();
         node.Cluster.Drop();
         node = node.Restart();
-        node.Hear(node.Peer(3).AsksVote(5));
+        node.Receive(node.Peer(3).AsksVote(5));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         node.Core.Vote.ShouldBe(CoreCluster.Id(2));
     }
 
@@ -128,8 +128,8 @@ public sealed class ElectionTests
     public void A_candidate_in_an_old_term_gets_the_new_term()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 7)[1];
-        node.Hear(node.Peer(2).AsksVote(6, 9, 6));
-        var reply = node.Peer(2).Takes<RequestVoteReply>();
+        node.Receive(node.Peer(2).AsksVote(6, 9, 6));
+        var reply = node.Peer(2).Take<RequestVoteReply>();
         reply.IsGranted.ShouldBeFalse();
         reply.Term.ShouldBe(7);
         reply.RequestTerm.ShouldBe(6);
@@ -144,14 +144,14 @@ public sealed class ElectionTests
     [InlineData(4, 9, true, "later last term, longer")]
     [InlineData(2, 9, false, "earlier last term, longer")]
     [InlineData(2, 1, false, "earlier last term, shorter")]
-    public void Only_a_log_at_least_as_up_to_date_gets_the_vote(long lastTerm, long lastIndex, bool isGranted, string case_)
+    public void Only_a_log_at_least_as_up_to_date_gets_the_vote(long lastTerm, long lastIndex, bool isGranted, string scenario)
     {
         foreach (var isPreVote in new[] { false, true })
         {
             var node = CoreCluster.Of(3, _ => [1, 1, 2, 3])[1];
-            node.Hear(node.Peer(2).AsksVote(9, lastIndex, lastTerm, isPreVote));
+            node.Receive(node.Peer(2).AsksVote(9, lastIndex, lastTerm, isPreVote));
             node.Sync();
-            node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBe(isGranted, case_);
+            node.Peer(2).Take<RequestVoteReply>().IsGranted.ShouldBe(isGranted, scenario);
         }
     }
 
@@ -162,11 +162,11 @@ public sealed class ElectionTests
         var node = cluster[1];
         Candidates.MakeCandidate(node);
         node.Sync();
-        node.Hear(node.Peer(2).Votes(1), node.Peer(3).Votes(1, isGranted: false));
+        node.Receive(node.Peer(2).Votes(1), node.Peer(3).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Candidate);
-        node.Hear(node.Peer(4).Votes(1, isGranted: false));
+        node.Receive(node.Peer(4).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Candidate, "only two of five have refused, so the candidate can still win");
-        node.Hear(node.Peer(5).Votes(1, isGranted: false));
+        node.Receive(node.Peer(5).Votes(1, isGranted: false));
         node.Role.ShouldBe(Role.Follower);
         node.RoleChanges[^1].Cause.ShouldBe(RoleCause.ElectionLost);
     }
@@ -175,7 +175,7 @@ public sealed class ElectionTests
     public void A_message_with_a_higher_term_makes_any_node_a_follower()
     {
         foreach (var make in new Action<CoreNode>[] { _ => { }, Candidates.MakeCandidate, Candidates.MakeLeader })
-        foreach (var word in new Func<Peer, RaftMessage>[]
+        foreach (var message in new Func<Peer, RaftMessage>[]
         {
             p => p.Votes(9, isGranted: false),
             p => p.Votes(9, isGranted: false, isPreVote: true),
@@ -186,7 +186,7 @@ public sealed class ElectionTests
             var node = CoreCluster.Of(3)[1];
             make(node);
             node.Sync();
-            node.Hear(word(node.Peer(2)));
+            node.Receive(message(node.Peer(2)));
             node.Role.ShouldBe(Role.Follower);
             node.Term.ShouldBe(9);
             node.Core.Vote.IsNone.ShouldBeTrue();
@@ -196,11 +196,11 @@ public sealed class ElectionTests
     [Fact]
     public void A_reply_with_a_higher_term_makes_a_leader_step_down()
     {
-        foreach (var word in new Func<Peer, RaftMessage>[] { p => p.Acknowledges(9, 0), p => p.Confirms(9, 0), p => p.Refuses(9, 1, 0, 0) })
+        foreach (var message in new Func<Peer, RaftMessage>[] { p => p.Acknowledges(9, 0), p => p.Confirms(9, 0), p => p.Refuses(9, 1, 0, 0) })
         {
             var node = CoreCluster.Of(3)[1];
             Candidates.MakeLeader(node);
-            node.Hear(word(node.Peer(2)));
+            node.Receive(message(node.Peer(2)));
             node.Role.ShouldBe(Role.Follower);
             node.Term.ShouldBe(9);
         }
@@ -210,13 +210,13 @@ public sealed class ElectionTests
     public void A_term_never_decreases()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 7)[1];
-        foreach (var word in new RaftMessage[]
+        foreach (var message in new RaftMessage[]
         {
             node.Peer(2).AsksVote(3, 9, 3), node.Peer(2).AsksPreVote(3, 9, 3), node.Peer(2).Votes(3), node.Peer(2).Appends(3, 0, 0, [3]),
             node.Peer(2).Beats(3), node.Peer(2).Confirms(3, 1), node.Peer(2).Acknowledges(3, 1), node.Peer(2).HandsOver(3),
         })
         {
-            node.Hear(word);
+            node.Receive(message);
             node.Term.ShouldBe(7);
             node.Role.ShouldBe(Role.Follower);
         }
@@ -227,11 +227,11 @@ public sealed class ElectionTests
     [Fact]
     public void A_candidate_follows_the_leader_of_its_term()
     {
-        foreach (var word in new Func<Peer, RaftMessage>[] { p => p.Appends(1, 0, 0, []), p => p.Beats(1) })
+        foreach (var message in new Func<Peer, RaftMessage>[] { p => p.Appends(1, 0, 0, []), p => p.Beats(1) })
         {
             var node = CoreCluster.Of(3)[1];
             Candidates.MakeCandidate(node);
-            node.Hear(word(node.Peer(3)));
+            node.Receive(message(node.Peer(3)));
             node.Role.ShouldBe(Role.Follower);
             node.Core.Leader.ShouldBe(CoreCluster.Id(3));
             node.Core.Vote.ShouldBe(node.Id, "the node has already voted in this term");
@@ -261,7 +261,7 @@ public sealed class ElectionTests
             {
                 var start = node.Cluster.Now;
                 var changes = node.RoleChanges.Count;
-                while (node.RoleChanges.Count == changes) node.Cluster.Pass(TimeSpan.FromMilliseconds(10), node);
+                while (node.RoleChanges.Count == changes) node.Cluster.Advance(TimeSpan.FromMilliseconds(10), node);
                 var wait = node.Cluster.Now - start;
                 wait.ShouldBeGreaterThanOrEqualTo(CoreCluster.Timeout - CoreCluster.TickTime);
                 wait.ShouldBeLessThanOrEqualTo(CoreCluster.Timeout * 2 + CoreCluster.TickTime);
@@ -281,9 +281,9 @@ public sealed class ElectionTests
         {
             for (var term = 2; term < 20; term++)
             {
-                node.Hear(node.Peer(2).AsksVote(term));
+                node.Receive(node.Peer(2).AsksVote(term));
                 node.Sync();
-                node.Cluster.Pass(CoreCluster.Timeout / 2, node);
+                node.Cluster.Advance(CoreCluster.Timeout / 2, node);
             }
         }
 
@@ -296,9 +296,9 @@ public sealed class ElectionTests
     public void A_candidate_that_the_voter_does_not_know_yet_gets_its_vote()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(new Peer(9, node).AsksVote(5));
+        node.Receive(new Peer(9, node).AsksVote(5));
         node.Sync();
-        new Peer(9, node).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        new Peer(9, node).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
@@ -307,11 +307,11 @@ public sealed class ElectionTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeCandidate(node);
         node.Sync();
-        node.Hear(new Peer(8, node).Votes(1), new Peer(9, node).Votes(1));
+        node.Receive(new Peer(8, node).Votes(1), new Peer(9, node).Votes(1));
         node.Role.ShouldBe(Role.Candidate);
-        node.Hear(node.Peer(2).Votes(1));
+        node.Receive(node.Peer(2).Votes(1));
         node.Role.ShouldBe(Role.Leader);
-        node.Hear(new Peer(9, node).Acknowledges(7, 1), new Peer(8, node).Confirms(7, 1));
+        node.Receive(new Peer(9, node).Acknowledges(7, 1), new Peer(8, node).Confirms(7, 1));
         node.Term.ShouldBe(1, "a reply from outside the cluster changes nothing");
     }
 
@@ -319,8 +319,8 @@ public sealed class ElectionTests
     public void Messages_for_other_groups_or_other_members_are_ignored()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5) with { Group = 1 });
-        node.Hear(node.Peer(2).AsksVote(5) with { To = CoreCluster.Id(3) });
+        node.Receive(node.Peer(2).AsksVote(5) with { Group = 1 });
+        node.Receive(node.Peer(2).AsksVote(5) with { To = CoreCluster.Id(3) });
         node.Term.ShouldBe(0);
         node.Cluster.Network.ShouldBeEmpty();
     }

@@ -28,7 +28,7 @@ public sealed class PreVoteTests
         cluster.Run(TimeSpan.FromSeconds(3));
         leader.Propose(1);
         cluster.Settle();
-        cluster.Rejoin(cluster[3]);
+        cluster.Reconnect(cluster[3]);
         cluster.Run(TimeSpan.FromSeconds(2));
         leader.Role.ShouldBe(Role.Leader);
         leader.Term.ShouldBe(1);
@@ -45,7 +45,7 @@ public sealed class PreVoteTests
         cluster.RunUntil(() => cluster.Nodes.Any(n => n.Role == Role.Leader && n.Term > 1));
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster[3].Role.ShouldNotBe(Role.Leader);
-        cluster.Rejoin(cluster[3]);
+        cluster.Reconnect(cluster[3]);
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster[3].Core.Leader.ShouldBe(cluster.Nodes.Single(n => n.Role == Role.Leader).Id);
     }
@@ -54,8 +54,8 @@ public sealed class PreVoteTests
     public void A_pre_vote_changes_neither_term_nor_vote()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksPreVote(4));
-        node.Hear(node.Peer(3).AsksPreVote(4));
+        node.Receive(node.Peer(2).AsksPreVote(4));
+        node.Receive(node.Peer(3).AsksPreVote(4));
         node.Disk.ShouldBeEmpty();
         node.Term.ShouldBe(0);
         node.Core.Vote.IsNone.ShouldBeTrue();
@@ -69,8 +69,8 @@ public sealed class PreVoteTests
         Candidates.MakePreCandidate(node);
         node.Disk.ShouldBeEmpty();
         node.Term.ShouldBe(4);
-        node.Peer(2).Takes<RequestVote>().ShouldBe(
-            new RequestVote(0, node.Id, CoreCluster.Id(2), 4, CoreCluster.IncarnationOf(1), 2, 2, true, false));
+        node.Peer(2).Take<RequestVote>().ShouldBe(
+            new RequestVote(0, node.Id, CoreCluster.Id(2), 4, CoreCluster.GetIncarnation(1), 2, 2, true, false));
     }
 
     [Fact]
@@ -79,8 +79,8 @@ public sealed class PreVoteTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakePreCandidate(node);
         node.Cluster.Drop();
-        node.Cluster.Pass(CoreCluster.Timeout * 3, node);
-        node.Peer(2).Takes().OfType<RequestVote>().ShouldAllBe(r => r.IsPreVote);
+        node.Cluster.Advance(CoreCluster.Timeout * 3, node);
+        node.Peer(2).Take().OfType<RequestVote>().ShouldAllBe(r => r.IsPreVote);
         node.Term.ShouldBe(0);
     }
 
@@ -89,12 +89,12 @@ public sealed class PreVoteTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakePreCandidate(node);
-        node.Hear(node.Peer(2).Votes(0));
+        node.Receive(node.Peer(2).Votes(0));
         node.Role.ShouldBe(Role.PreCandidate);
-        node.Hear(node.Peer(2).Votes(0, isPreVote: true));
+        node.Receive(node.Peer(2).Votes(0, isPreVote: true));
         node.Role.ShouldBe(Role.Candidate);
         node.Sync();
-        node.Hear(node.Peer(3).Votes(1, isPreVote: true));
+        node.Receive(node.Peer(3).Votes(1, isPreVote: true));
         node.Role.ShouldBe(Role.Candidate);
     }
 
@@ -104,10 +104,10 @@ public sealed class PreVoteTests
         foreach (var isPreVote in new[] { true, false })
         {
             var node = CoreCluster.Of(3, _ => [], _ => 4)[1];
-            node.Hear(node.Peer(2).Beats(4));
+            node.Receive(node.Peer(2).Beats(4));
             node.Cluster.Drop();
-            node.Hear(node.Peer(3).AsksVote(9, 7, 4, isPreVote));
-            var reply = node.Peer(3).Takes<RequestVoteReply>();
+            node.Receive(node.Peer(3).AsksVote(9, 7, 4, isPreVote));
+            var reply = node.Peer(3).Take<RequestVoteReply>();
             reply.IsGranted.ShouldBeFalse();
             reply.Term.ShouldBe(4);
             node.Core.Leader.ShouldBe(CoreCluster.Id(2));
@@ -119,8 +119,8 @@ public sealed class PreVoteTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear(node.Peer(3).AsksVote(9, 7, 4));
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Receive(node.Peer(3).AsksVote(9, 7, 4));
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         node.Role.ShouldBe(Role.Leader);
     }
 
@@ -128,36 +128,36 @@ public sealed class PreVoteTests
     public void A_node_grants_a_vote_after_its_leader_was_silent_for_a_timeout()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 4)[1];
-        node.Hear(node.Peer(2).Beats(4));
+        node.Receive(node.Peer(2).Beats(4));
         node.Cluster.Now += CoreCluster.Timeout - TimeSpan.FromTicks(1);
-        node.Hear(node.Peer(3).AsksPreVote(4));
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Receive(node.Peer(3).AsksPreVote(4));
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         node.Cluster.Now += TimeSpan.FromTicks(1);
-        node.Hear(node.Peer(3).AsksPreVote(4));
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Receive(node.Peer(3).AsksPreVote(4));
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
     public void A_pre_candidate_grants_pre_votes_to_others()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 4)[1];
-        node.Hear(node.Peer(2).Beats(4));
+        node.Receive(node.Peer(2).Beats(4));
         Candidates.MakePreCandidate(node);
         node.Cluster.Drop();
-        node.Hear(node.Peer(3).AsksPreVote(4));
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Receive(node.Peer(3).AsksPreVote(4));
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
     public void No_other_candidate_gets_a_vote_in_a_term_with_a_leader()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 4)[1];
-        node.Hear(node.Peer(2).Beats(4));
+        node.Receive(node.Peer(2).Beats(4));
         node.Cluster.Drop();
         node.Cluster.Now += CoreCluster.Timeout * 3;
-        node.Hear(node.Peer(3).AsksVote(4));
+        node.Receive(node.Peer(3).AsksVote(4));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
     }
 
     [Fact]
@@ -166,10 +166,10 @@ public sealed class PreVoteTests
         var node = CoreCluster.Of(3, _ => [1], _ => 7)[1];
         Func<Peer, RaftMessage>[] staleMessages =
             [p => p.Beats(3), p => p.Appends(3, 0, 0, []), p => p.AsksVote(3), p => p.AsksPreVote(3)];
-        foreach (var word in staleMessages)
+        foreach (var message in staleMessages)
         {
-            node.Hear(word(node.Peer(3)));
-            node.Peer(3).Takes().ShouldHaveSingleItem().Term.ShouldBe(7);
+            node.Receive(message(node.Peer(3)));
+            node.Peer(3).Take().ShouldHaveSingleItem().Term.ShouldBe(7);
         }
     }
 
@@ -180,7 +180,7 @@ public sealed class PreVoteTests
         var leader = cluster[1];
         cluster.Isolate(cluster[3]);
         cluster.Elect(1);
-        cluster.Rejoin(cluster[3]);
+        cluster.Reconnect(cluster[3]);
         cluster.RunUntil(() => cluster.Nodes.Any(n => n.Role == Role.Leader && n.Term > 8));
         cluster.Run(CoreCluster.Heartbeat * 2);
         cluster.Nodes.ShouldAllBe(n => !n.Core.Leader.IsNone && n.Term == cluster[3].Term);

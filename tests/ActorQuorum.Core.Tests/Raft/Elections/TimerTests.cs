@@ -17,7 +17,7 @@ public sealed class TimerTests
         {
             node.Cluster.Now += tick;
             node.Tick();
-            node.Hear(node.Peer(2).Confirms(node.Term, ticks), node.Peer(3).Confirms(node.Term, ticks));
+            node.Receive(node.Peer(2).Confirms(node.Term, ticks), node.Peer(3).Confirms(node.Term, ticks));
         }
 
         // Ten ticks last as long as six heartbeats. If each heartbeat were scheduled from the last tick, there would be only five.
@@ -47,13 +47,13 @@ public sealed class TimerTests
     public void A_paused_follower_waits_a_whole_timeout_after_the_pause()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
-        node.Hear(node.Peer(2).Beats(1));
+        node.Receive(node.Peer(2).Beats(1));
         node.Cluster.Now += Pause;
         node.Tick();
         node.Role.ShouldBe(Role.Follower);
-        node.Cluster.Pass(CoreCluster.Timeout - CoreCluster.TickTime, node);
+        node.Cluster.Advance(CoreCluster.Timeout - CoreCluster.TickTime, node);
         node.Role.ShouldBe(Role.Follower);
-        node.Cluster.Pass(CoreCluster.Timeout, node);
+        node.Cluster.Advance(CoreCluster.Timeout, node);
         node.Role.ShouldBe(Role.PreCandidate);
     }
 
@@ -65,9 +65,9 @@ public sealed class TimerTests
         node.Cluster.Now += Pause;
         node.Tick();
         node.Role.ShouldBe(Role.Leader);
-        node.Cluster.Pass(CoreCluster.TickTime * 2, node);
-        node.Hear(node.Peer(2).Confirms(1, 1));
-        node.Cluster.Pass(CoreCluster.Timeout, node);
+        node.Cluster.Advance(CoreCluster.TickTime * 2, node);
+        node.Receive(node.Peer(2).Confirms(1, 1));
+        node.Cluster.Advance(CoreCluster.Timeout, node);
         node.Role.ShouldBe(Role.Leader);
     }
 
@@ -77,7 +77,7 @@ public sealed class TimerTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
         node.Cluster.Now += Pause;
-        node.Cluster.Pass(CoreCluster.Timeout + CoreCluster.TickTime, node);
+        node.Cluster.Advance(CoreCluster.Timeout + CoreCluster.TickTime, node);
         node.Role.ShouldBe(Role.Follower);
     }
 
@@ -118,7 +118,7 @@ public sealed class TimerTests
         {
             node.Cluster.Now += CoreCluster.Timeout - CoreCluster.TickTime;
             node.Tick();
-            node.Cluster.Pass(CoreCluster.TickTime, node);
+            node.Cluster.Advance(CoreCluster.TickTime, node);
         }
 
         node.Role.ShouldNotBe(Role.Leader);
@@ -129,8 +129,8 @@ public sealed class TimerTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Cluster.Pass(TimeSpan.FromMilliseconds(250), node);
-        node.Peer(2).Takes().OfType<Heartbeat>().Count().ShouldBe(5);
+        node.Cluster.Advance(TimeSpan.FromMilliseconds(250), node);
+        node.Peer(2).Take().OfType<Heartbeat>().Count().ShouldBe(5);
     }
 
     private static void LateTicks(CoreNode node)

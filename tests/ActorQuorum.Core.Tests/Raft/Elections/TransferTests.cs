@@ -32,13 +32,13 @@ public sealed class TransferTests
         node.Propose(1);
         node.Propose(2);
         node.Sync();
-        node.Hear(node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(3).Acknowledges(1, 2));
         node.Cluster.Drop();
         node.Turn(HandOver.Instance);
         node.Cluster.Network.ShouldBeEmpty();
-        node.Hear(node.Peer(3).Acknowledges(1, 3));
+        node.Receive(node.Peer(3).Acknowledges(1, 3));
         node.Cluster.Sent<TimeoutNow>().ShouldHaveSingleItem().To.ShouldBe(CoreCluster.Id(3));
-        node.Hear(node.Peer(3).Acknowledges(1, 3));
+        node.Receive(node.Peer(3).Acknowledges(1, 3));
         node.Cluster.Sent<TimeoutNow>().Count().ShouldBe(1);
     }
 
@@ -49,11 +49,11 @@ public sealed class TransferTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1);
         node.Sync();
-        node.Hear(node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(3).Acknowledges(1, 2));
         node.Cluster.Drop();
         node.Turn(new HandOver(CoreCluster.Id(2)));
         node.Cluster.Sent<TimeoutNow>().ShouldBeEmpty();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.Cluster.Sent<TimeoutNow>().ShouldHaveSingleItem().To.ShouldBe(CoreCluster.Id(2));
     }
 
@@ -85,34 +85,34 @@ public sealed class TransferTests
     public void The_successor_gets_votes_although_the_leader_is_active()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
-        node.Hear(node.Peer(2).Beats(1));
+        node.Receive(node.Peer(2).Beats(1));
         node.Cluster.Drop();
-        node.Hear(node.Peer(3).AsksVote(2, isTransfer: true));
+        node.Receive(node.Peer(3).AsksVote(2, isTransfer: true));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
     public void A_successor_with_a_shorter_log_gets_no_votes()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
-        node.Hear(node.Peer(3).AsksVote(2, isTransfer: true));
+        node.Receive(node.Peer(3).AsksVote(2, isTransfer: true));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
     }
 
     [Fact]
     public void Only_the_current_leader_can_ask_a_node_to_start_an_election()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 2)[1];
-        node.Hear(node.Peer(2).HandsOver(2));
+        node.Receive(node.Peer(2).HandsOver(2));
         node.Role.ShouldBe(Role.Follower, "no leader is known");
-        node.Hear(node.Peer(2).Beats(2));
-        node.Hear(node.Peer(3).HandsOver(2));
-        node.Hear(node.Peer(2).HandsOver(1));
-        node.Hear(node.Peer(2).HandsOver(3));
+        node.Receive(node.Peer(2).Beats(2));
+        node.Receive(node.Peer(3).HandsOver(2));
+        node.Receive(node.Peer(2).HandsOver(1));
+        node.Receive(node.Peer(2).HandsOver(3));
         node.Role.ShouldBe(Role.Follower);
-        node.Hear(node.Peer(2).HandsOver(2));
+        node.Receive(node.Peer(2).HandsOver(2));
         node.Role.ShouldBe(Role.Candidate);
         node.Term.ShouldBe(3);
     }
@@ -122,7 +122,7 @@ public sealed class TransferTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear(node.Peer(2).Confirms(1, 0, canVote: false));
+        node.Receive(node.Peer(2).Confirms(1, 0, canVote: false));
         node.Cluster.Now += CoreCluster.Timeout;
         node.Turn(HandOver.Instance);
         node.Cluster.Sent<TimeoutNow>().ShouldBeEmpty();

@@ -11,11 +11,11 @@ public sealed class VoteDurabilityTests
     public void A_vote_is_sent_after_it_is_durable()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
         node.Cluster.Network.ShouldBeEmpty();
         node.WriteOne();
         node.State.Vote.ShouldBe(CoreCluster.Id(2));
-        node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Peer(2).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
@@ -24,7 +24,7 @@ public sealed class VoteDurabilityTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakePreCandidate(node);
         node.Cluster.Drop();
-        node.Hear(node.Peer(2).Votes(0, isPreVote: true));
+        node.Receive(node.Peer(2).Votes(0, isPreVote: true));
         node.Role.ShouldBe(Role.Candidate);
         node.Cluster.Network.ShouldBeEmpty();
         node.WriteOne();
@@ -39,7 +39,7 @@ public sealed class VoteDurabilityTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeCandidate(node);
         var done = node.WriteOne();
-        node.Hear(node.Peer(2).Votes(1));
+        node.Receive(node.Peer(2).Votes(1));
         node.Role.ShouldBe(Role.Candidate, "its own vote is not yet known to be durable");
         node.Turn(done);
         node.Role.ShouldBe(Role.Leader);
@@ -49,7 +49,7 @@ public sealed class VoteDurabilityTests
     public void An_acknowledgement_of_an_earlier_write_does_not_make_the_vote_durable()
     {
         var node = CoreCluster.Of(1)[1];
-        node.Cluster.PassDeadline(node);
+        node.Cluster.AdvanceToDeadline(node);
         node.Role.ShouldBe(Role.Candidate);
         node.Turn(new Persisted(0, 0, 0));
         node.Role.ShouldBe(Role.Candidate);
@@ -61,10 +61,10 @@ public sealed class VoteDurabilityTests
     public void All_messages_with_a_new_term_wait_for_the_disk()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).Beats(5));
-        node.Hear(node.Peer(3).AsksPreVote(5));
-        node.Hear(node.Peer(3).Appends(4, 0, 0, []));
-        node.Hear(node.Peer(2).Appends(5, 0, 0, []));
+        node.Receive(node.Peer(2).Beats(5));
+        node.Receive(node.Peer(3).AsksPreVote(5));
+        node.Receive(node.Peer(3).Appends(4, 0, 0, []));
+        node.Receive(node.Peer(2).Appends(5, 0, 0, []));
         node.Cluster.Network.ShouldBeEmpty();
         node.Sync();
         node.Cluster.Network.Count.ShouldBe(4);
@@ -75,11 +75,11 @@ public sealed class VoteDurabilityTests
     public void Replies_are_sent_immediately_when_the_term_is_durable()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).Beats(5));
+        node.Receive(node.Peer(2).Beats(5));
         node.Sync();
         node.Cluster.Drop();
-        node.Hear(node.Peer(2).Beats(5, round: 2));
-        node.Peer(2).Takes<HeartbeatReply>().Round.ShouldBe(2);
+        node.Receive(node.Peer(2).Beats(5, round: 2));
+        node.Peer(2).Take<HeartbeatReply>().Round.ShouldBe(2);
         node.Disk.ShouldBeEmpty();
     }
 
@@ -87,8 +87,8 @@ public sealed class VoteDurabilityTests
     public void A_heartbeat_is_answered_while_entries_wait_for_the_disk()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 5)[1];
-        node.Hear(node.Peer(2).Appends(5, 0, 0, [5]));
-        node.Hear(node.Peer(2).Beats(5));
+        node.Receive(node.Peer(2).Appends(5, 0, 0, [5]));
+        node.Receive(node.Peer(2).Beats(5));
         node.Cluster.Network.ShouldHaveSingleItem().ShouldBeOfType<HeartbeatReply>();
     }
 
@@ -96,13 +96,13 @@ public sealed class VoteDurabilityTests
     public void A_vote_that_was_lost_in_a_crash_was_never_sent()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).AsksVote(5));
+        node.Receive(node.Peer(2).AsksVote(5));
         node = node.Restart();
         node.Term.ShouldBe(0);
         node.Cluster.Network.ShouldBeEmpty();
-        node.Hear(node.Peer(3).AsksVote(5));
+        node.Receive(node.Peer(3).AsksVote(5));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeTrue();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeTrue();
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class VoteDurabilityTests
         var node = CoreCluster.Of(1)[1];
         for (var sync = 0; sync < 10 && node.Role != Role.Leader; sync++)
         {
-            node.Cluster.Pass(CoreCluster.Timeout * 3, node);
+            node.Cluster.Advance(CoreCluster.Timeout * 3, node);
             if (node.Disk.Count > 0) node.SyncOne();
         }
 
@@ -125,10 +125,10 @@ public sealed class VoteDurabilityTests
         var cluster = CoreCluster.Of(3);
         var node = cluster[1];
         Candidates.MakeCandidate(node);
-        cluster.Pass(CoreCluster.Timeout * 5, node);
+        cluster.Advance(CoreCluster.Timeout * 5, node);
         node.SyncOne();
-        cluster.Pass(CoreCluster.Timeout / 2, node);
-        node.Hear(node.Peer(2).Votes(1));
+        cluster.Advance(CoreCluster.Timeout / 2, node);
+        node.Receive(node.Peer(2).Votes(1));
         node.Role.ShouldBe(Role.Leader);
     }
 }

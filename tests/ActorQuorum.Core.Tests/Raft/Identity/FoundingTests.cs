@@ -34,7 +34,7 @@ public sealed class FoundingTests
         cluster[3].IsUp = false;
         cluster.Run(TimeSpan.FromSeconds(5));
         cluster.Nodes.ShouldAllBe(n => !n.Core.CanVote && n.Role == Role.Follower && n.Term == 0);
-        cluster[1].Hear(cluster[1].Peer(2).AsksVote(1));
+        cluster[1].Receive(cluster[1].Peer(2).AsksVote(1));
         cluster[1].Sync();
         cluster.Sent<RequestVoteReply>().ShouldHaveSingleItem().IsGranted.ShouldBeFalse();
         cluster[3].IsUp = true;
@@ -46,8 +46,8 @@ public sealed class FoundingTests
     {
         var cluster = CoreCluster.Fresh(3);
         var node = cluster[1];
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Gathering), node.Peer(3).Introduces(FoundingPhase.Gathering));
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Gathering), node.Peer(3).Introduces(FoundingPhase.Gathering));
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
         cluster.Sent<Introduction>(i => i.Phase != FoundingPhase.Gathering).ShouldBeEmpty();
         node.Sync();
         cluster.Sent<Introduction>(i => i.Phase == FoundingPhase.Prepared).ShouldNotBeEmpty();
@@ -61,12 +61,12 @@ public sealed class FoundingTests
         var cluster = CoreCluster.Fresh(3);
         var node = cluster[1];
         var view = CoreCluster.View(3).ToArray();
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Prepared, view), node.Peer(3).Introduces(FoundingPhase.Gathering));
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Prepared, view), node.Peer(3).Introduces(FoundingPhase.Gathering));
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
-        node.Hear(node.Peer(3).Introduces(FoundingPhase.Prepared, [view[0], view[1], new(CoreCluster.Id(3), 2999)]));
+        node.Receive(node.Peer(3).Introduces(FoundingPhase.Prepared, [view[0], view[1], new(CoreCluster.Id(3), 2999)]));
         node.Core.CanVote.ShouldBeFalse("member 3 prepared a different view");
-        node.Hear(node.Peer(3).Introduces(FoundingPhase.Prepared, view));
+        node.Receive(node.Peer(3).Introduces(FoundingPhase.Prepared, view));
         node.Core.CanVote.ShouldBeTrue();
     }
 
@@ -80,7 +80,7 @@ public sealed class FoundingTests
         cluster[3].IsUp = true;
         cluster.RunUntil(() => cluster.Nodes.Any(n => n.Role == Role.Leader));
         cluster.Run(CoreCluster.Heartbeat * 2);
-        cluster.Nodes.ShouldAllBe(n => n.State.Founding[1].Incarnation == CoreCluster.IncarnationOf(2) + 1);
+        cluster.Nodes.ShouldAllBe(n => n.State.Founding[1].Incarnation == CoreCluster.GetIncarnation(2) + 1);
     }
 
     [Fact]
@@ -89,9 +89,9 @@ public sealed class FoundingTests
         var node = CoreCluster.Fresh(3)[1];
         var view = CoreCluster.View(3).ToArray();
         var wiped = node.Peer(3) with { Incarnation = 3001 };
-        node.Hear(wiped.Introduces(FoundingPhase.Gathering));
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Prepared, view));
-        node.Hear(node.Peer(3).Introduces(FoundingPhase.Prepared, view));
+        node.Receive(wiped.Introduces(FoundingPhase.Gathering));
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Prepared, view));
+        node.Receive(node.Peer(3).Introduces(FoundingPhase.Prepared, view));
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
         node.State.Founding[2].Incarnation.ShouldBe(3001ul);
@@ -102,11 +102,11 @@ public sealed class FoundingTests
     {
         var node = CoreCluster.Fresh(3)[1];
         var wiped = node.Peer(3) with { Incarnation = 3001 };
-        node.Hear(wiped.Introduces(FoundingPhase.Gathering), node.Peer(2).Introduces(FoundingPhase.Gathering));
+        node.Receive(wiped.Introduces(FoundingPhase.Gathering), node.Peer(2).Introduces(FoundingPhase.Gathering));
         node.Sync();
         node = node.Restart();
         var view = CoreCluster.View(3).ToArray();
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Prepared, view), node.Peer(3).Introduces(FoundingPhase.Prepared, view));
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Prepared, view), node.Peer(3).Introduces(FoundingPhase.Prepared, view));
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
         node.State.Founding[2].Incarnation.ShouldBe(3001ul);
@@ -122,7 +122,7 @@ public sealed class FoundingTests
         if (late.Core.CanVote) late = cluster.Replace(late, new(late.State with { Proven = false }, []), late.Options.Incarnation);
         cluster.Run(TimeSpan.FromSeconds(1));
         late.Core.CanVote.ShouldBeFalse();
-        cluster.Rejoin(late);
+        cluster.Reconnect(late);
         cluster.Run(TimeSpan.FromSeconds(1));
         late.Core.CanVote.ShouldBeTrue();
         cluster.Nodes.Count(n => n.Role == Role.Leader).ShouldBe(1);

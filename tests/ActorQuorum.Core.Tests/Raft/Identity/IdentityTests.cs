@@ -21,7 +21,7 @@ public sealed class IdentityTests
         cluster.Run(TimeSpan.FromSeconds(1));
         wiped.Core.CanVote.ShouldBeTrue();
         wiped.State.Proven.ShouldBeTrue();
-        leader.Core.Membership.BindingOf(wiped.Id).ShouldBe(wiped.Options.Incarnation);
+        leader.Core.Membership.GetIncarnation(wiped.Id).ShouldBe(wiped.Options.Incarnation);
         Logs.Text(wiped.Entries).ShouldBe(Logs.Text(leader.Entries));
         leader.Term.ShouldBe(1);
     }
@@ -63,9 +63,9 @@ public sealed class IdentityTests
         foreach (var isPreVote in new[] { true, false })
         {
             var node = Unproven(3);
-            node.Hear(node.Peer(2).AsksVote(7, 9, 6, isPreVote));
+            node.Receive(node.Peer(2).AsksVote(7, 9, 6, isPreVote));
             node.Sync();
-            node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+            node.Peer(2).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         }
     }
 
@@ -73,9 +73,9 @@ public sealed class IdentityTests
     public void An_unproven_member_never_starts_an_election()
     {
         var node = Unproven(3);
-        node.Cluster.Pass(TimeSpan.FromSeconds(3), node);
-        node.Hear(node.Peer(2).Beats(1));
-        node.Hear(node.Peer(2).HandsOver(1));
+        node.Cluster.Advance(TimeSpan.FromSeconds(3), node);
+        node.Receive(node.Peer(2).Beats(1));
+        node.Receive(node.Peer(2).HandsOver(1));
         node.Role.ShouldBe(Role.Follower);
     }
 
@@ -83,10 +83,10 @@ public sealed class IdentityTests
     public void Every_reply_reports_whether_the_member_can_vote()
     {
         var node = Unproven(3);
-        node.Hear(node.Peer(2).Beats(1));
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [1]));
+        node.Receive(node.Peer(2).Beats(1));
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [1]));
         node.Sync();
-        var answers = node.Peer(2).Takes();
+        var answers = node.Peer(2).Take();
         answers.OfType<HeartbeatReply>().ShouldHaveSingleItem().CanVote.ShouldBeFalse();
         answers.OfType<AppendEntriesReply>().ShouldHaveSingleItem().CanVote.ShouldBeFalse();
     }
@@ -96,9 +96,9 @@ public sealed class IdentityTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
-        node.Hear(node.Peer(2).Acknowledges(1, 1, canVote: false));
+        node.Receive(node.Peer(2).Acknowledges(1, 1, canVote: false));
         node.CommitIndex.ShouldBe(0);
-        node.Hear(node.Peer(2).Confirms(1, 1, canVote: true));
+        node.Receive(node.Peer(2).Confirms(1, 1, canVote: true));
         node.CommitIndex.ShouldBe(1, "its acknowledgements count once it can vote");
     }
 
@@ -107,9 +107,9 @@ public sealed class IdentityTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
-        node.Hear((node.Peer(2) with { Incarnation = 2001 }).Acknowledges(1, 1));
+        node.Receive((node.Peer(2) with { Incarnation = 2001 }).Acknowledges(1, 1));
         node.CommitIndex.ShouldBe(0);
-        node.Hear((node.Peer(3) with { Incarnation = 2999 }).Acknowledges(1, 1));
+        node.Receive((node.Peer(3) with { Incarnation = 2999 }).Acknowledges(1, 1));
         node.CommitIndex.ShouldBe(0);
     }
 
@@ -123,8 +123,8 @@ public sealed class IdentityTests
             else Candidates.MakeCandidate(node);
             node.Sync();
             var role = node.Role;
-            node.Hear((node.Peer(2) with { Incarnation = 2001 }).Votes(node.Term, isPreVote: isPreVote));
-            node.Hear((node.Peer(3) with { Incarnation = 2999 }).Votes(node.Term, isPreVote: isPreVote));
+            node.Receive((node.Peer(2) with { Incarnation = 2001 }).Votes(node.Term, isPreVote: isPreVote));
+            node.Receive((node.Peer(3) with { Incarnation = 2999 }).Votes(node.Term, isPreVote: isPreVote));
             node.Role.ShouldBe(role);
         }
     }
@@ -136,14 +136,14 @@ public sealed class IdentityTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1, 2);
         var follower = node.Core.Followers[0];
-        node.Hear(node.Peer(2).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3));
         follower.MatchIndex.ShouldBe(3);
         node.Cluster.Drop();
-        node.Hear((node.Peer(2) with { Incarnation = 2001 }).Confirms(1, 1, canVote: false));
+        node.Receive((node.Peer(2) with { Incarnation = 2001 }).Confirms(1, 1, canVote: false));
         follower.MatchIndex.ShouldBe(0);
         follower.ConfirmedRound.ShouldBe(1);
         follower.IsProbing.ShouldBeTrue();
-        node.Hear(node.Peer(2).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3));
         follower.MatchIndex.ShouldBe(0, "a late message from the lost data directory is ignored");
     }
 
@@ -152,12 +152,12 @@ public sealed class IdentityTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
-        node.Core.Membership.BindingOf(CoreCluster.Id(2)).ShouldBe(2001ul);
+        node.Receive((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
+        node.Core.Membership.GetIncarnation(CoreCluster.Id(2)).ShouldBe(2001ul);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1);
-        node.Hear(node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(3).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
     }
 
@@ -166,17 +166,17 @@ public sealed class IdentityTests
     {
         var node = CoreCluster.Of(5)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
-        node.Hear((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(2) with { Incarnation = 2001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
         node.Core.Log.LastIndex.ShouldBe(2);
         node.Sync();
-        node.Hear(node.Peer(4).Acknowledges(1, 2));
-        node.Hear(node.Peer(5).Acknowledges(1, 2));
+        node.Receive(node.Peer(4).Acknowledges(1, 2));
+        node.Receive(node.Peer(5).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Gathering));
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Gathering));
         node.Core.Log.LastIndex.ShouldBe(2, "the older directory is not bound again");
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
         node.Core.Log.LastIndex.ShouldBe(3);
     }
 
@@ -185,14 +185,14 @@ public sealed class IdentityTests
     {
         var node = Unproven(3);
         var binding = Binding(node, 1);
-        node.Hear(binding);
+        node.Receive(binding);
         node.Sync();
         node.Core.CanVote.ShouldBeFalse("not known to be committed");
-        node.Hear(binding with { CommitIndex = 1 });
+        node.Receive(binding with { CommitIndex = 1 });
         node.Core.CanVote.ShouldBeTrue();
 
         node = Unproven(3);
-        node.Hear(Binding(node, 1) with { CommitIndex = 1 });
+        node.Receive(Binding(node, 1) with { CommitIndex = 1 });
         node.Core.CanVote.ShouldBeFalse("not durable");
         node.Sync();
         node.Core.CanVote.ShouldBeTrue();
@@ -202,7 +202,7 @@ public sealed class IdentityTests
     public void A_binding_for_another_data_directory_does_not_let_a_member_vote()
     {
         var node = Unproven(3);
-        node.Hear(Binding(node, 1, incarnation: 1000) with { CommitIndex = 1 });
+        node.Receive(Binding(node, 1, incarnation: 1000) with { CommitIndex = 1 });
         node.Sync();
         node.Core.CanVote.ShouldBeFalse();
     }
@@ -211,14 +211,14 @@ public sealed class IdentityTests
     public void A_member_that_can_vote_again_has_voted_for_its_leader_in_this_term()
     {
         var node = Unproven(3);
-        node.Hear(Binding(node, 4) with { CommitIndex = 1 });
+        node.Receive(Binding(node, 4) with { CommitIndex = 1 });
         node.Sync();
         node.Core.Vote.ShouldBe(CoreCluster.Id(2));
         node.Cluster.Drop();
         node.Cluster.Now += CoreCluster.Timeout * 3;
-        node.Hear(node.Peer(3).AsksVote(4, 9, 4));
+        node.Receive(node.Peer(3).AsksVote(4, 9, 4));
         node.Sync();
-        node.Peer(3).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(3).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
     }
 
     [Fact]
@@ -229,7 +229,7 @@ public sealed class IdentityTests
         var prepared = founders.Bind(CoreCluster.Id(1), 1001).Bind(CoreCluster.Id(3), 3001).Voters;
         var cluster = CoreCluster.Of(3);
         var node = cluster.Replace(cluster[1], new(HardState.Initial with { Founding = prepared }, []), 1001);
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [], commit: 2) with
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [], commit: 2) with
         {
             Entries =
             [
@@ -240,7 +240,7 @@ public sealed class IdentityTests
         node.Sync();
         node.Core.CanVote.ShouldBeTrue();
         cluster.Drop();
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
         node.Sync();
         var introduction = cluster.Sent<Introduction>().ShouldHaveSingleItem();
         introduction.Phase.ShouldBe(FoundingPhase.Proven);
@@ -253,7 +253,7 @@ public sealed class IdentityTests
         var cluster = CoreCluster.Of(5);
         cluster.Elect(1);
         var late = cluster.Replace(
-            cluster[5], new(HardState.Initial with { Founding = CoreCluster.View(5) }, []), CoreCluster.IncarnationOf(5));
+            cluster[5], new(HardState.Initial with { Founding = CoreCluster.View(5) }, []), CoreCluster.GetIncarnation(5));
         late.IsUp = false;
         cluster[2].Wipe();
         cluster.Run(TimeSpan.FromSeconds(1));
@@ -271,8 +271,8 @@ public sealed class IdentityTests
     public void A_member_that_is_not_a_founder_cannot_vote_before_the_cluster_has_accepted_it()
     {
         var node = Unproven(3);
-        node.Hear(node.Peer(2).Introduces(FoundingPhase.Proven, [.. CoreCluster.View(3)]));
-        node.Hear(
+        node.Receive(node.Peer(2).Introduces(FoundingPhase.Proven, [.. CoreCluster.View(3)]));
+        node.Receive(
             node.Peer(2).Introduces(FoundingPhase.Prepared, [.. CoreCluster.View(3)]),
             node.Peer(3).Introduces(FoundingPhase.Gathering));
         node.Sync();
@@ -327,11 +327,11 @@ public sealed class IdentityTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
         node.Sync();
-        node.Core.Membership.BindingOf(CoreCluster.Id(3)).ShouldBe(3001ul);
-        node.Hear(node.Peer(2).Appends(2, 1, 1, [2]));
-        node.Core.Membership.BindingOf(CoreCluster.Id(3)).ShouldBe(3000ul);
+        node.Core.Membership.GetIncarnation(CoreCluster.Id(3)).ShouldBe(3001ul);
+        node.Receive(node.Peer(2).Appends(2, 1, 1, [2]));
+        node.Core.Membership.GetIncarnation(CoreCluster.Id(3)).ShouldBe(3000ul);
     }
 
     /// <summary>Returns member 1 after wiping its disk.</summary>

@@ -22,11 +22,11 @@ public sealed class WipedMemberTests
         leader.Change(7, Attach(4, 5));
         cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(1));
-        leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(4000ul);
+        leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(4000ul);
         var wiped = cluster[4].Wipe();
         cluster.Join();
-        cluster.RunUntil(() => VotersOf(leader).Length == 5);
-        leader.Core.Membership.BindingOf(wiped.Id).ShouldBe(4001ul, "the current data directory has the vote");
+        cluster.RunUntil(() => GetVoters(leader).Length == 5);
+        leader.Core.Membership.GetIncarnation(wiped.Id).ShouldBe(4001ul, "the current data directory has the vote");
         wiped.Core.CanVote.ShouldBeTrue();
     }
 
@@ -38,19 +38,19 @@ public sealed class WipedMemberTests
         node.Change(7, Learn(4));
         Commit(node);
         var (lost, found) = (node.Peer(4) with { Incarnation = 4000 }, node.Peer(4) with { Incarnation = 4001 });
-        node.Hear(lost.Introduces(FoundingPhase.Gathering));
+        node.Receive(lost.Introduces(FoundingPhase.Gathering));
         Commit(node);
-        node.Hear(InSession(lost.Acknowledges(1, 3), 2));
+        node.Receive(InSession(lost.Acknowledges(1, 3), 2));
         Beat(node);
-        node.Hear(InSession(found.Confirms(1, 0, canVote: false), 2));
+        node.Receive(InSession(found.Confirms(1, 0, canVote: false), 2));
         node.Change(8, Promote(4));
         node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.LearnerNotReady);
-        node.Hear(InSession(lost.Acknowledges(1, 3), 2));
+        node.Receive(InSession(lost.Acknowledges(1, 3), 2));
         node.Change(9, Promote(4));
         node.ChangesRefused.Count.ShouldBe(2, "a late message from the lost data directory is ignored");
-        node.Hear(found.Introduces(FoundingPhase.Gathering));
+        node.Receive(found.Introduces(FoundingPhase.Gathering));
         Commit(node);
-        node.Hear(InSession(found.Acknowledges(1, 4), 2));
+        node.Receive(InSession(found.Acknowledges(1, 4), 2));
         node.Change(10, Promote(4));
         node.Core.Membership.IsJoint.ShouldBeTrue();
     }
@@ -59,18 +59,18 @@ public sealed class WipedMemberTests
     public void A_member_that_loses_its_disk_during_its_promotion_neither_votes_nor_counts()
     {
         var node = CoreCluster.From(4, n => new(
-            new(1, MemberId.None, true, CoreCluster.View(3)), [EntryOf(1, 1, Joint([1, 2, 3], [1, 2, 3, 4]))]))[1];
-        node.Cluster.PassDeadline(node);
-        node.Hear((node.Peer(4) with { Incarnation = 4001 }).Votes(1, isPreVote: true), node.Peer(2).Votes(1, isPreVote: true));
+            new(1, MemberId.None, true, CoreCluster.View(3)), [CreateConfigEntry(1, 1, Joint([1, 2, 3], [1, 2, 3, 4]))]))[1];
+        node.Cluster.AdvanceToDeadline(node);
+        node.Receive((node.Peer(4) with { Incarnation = 4001 }).Votes(1, isPreVote: true), node.Peer(2).Votes(1, isPreVote: true));
         node.Role.ShouldBe(Role.PreCandidate, "members 1 and 2 are two of four");
-        node.Hear(node.Peer(3).Votes(1, isPreVote: true));
+        node.Receive(node.Peer(3).Votes(1, isPreVote: true));
         node.Sync();
-        node.Hear((node.Peer(4) with { Incarnation = 4001 }).Votes(2), node.Peer(2).Votes(2));
+        node.Receive((node.Peer(4) with { Incarnation = 4001 }).Votes(2), node.Peer(2).Votes(2));
         node.Role.ShouldBe(Role.Candidate);
-        node.Hear(node.Peer(3).Votes(2));
+        node.Receive(node.Peer(3).Votes(2));
         node.Role.ShouldBe(Role.Leader);
         node.Sync();
-        node.Hear((node.Peer(4) with { Incarnation = 4001 }).Acknowledges(2, 2, canVote: false), node.Peer(2).Acknowledges(2, 2));
+        node.Receive((node.Peer(4) with { Incarnation = 4001 }).Acknowledges(2, 2, canVote: false), node.Peer(2).Acknowledges(2, 2));
         node.CommitIndex.ShouldBe(0);
     }
 
@@ -83,13 +83,13 @@ public sealed class WipedMemberTests
         var wiped = cluster[3].Wipe();
         leader.Change(7, Detach(5));
         leader.Core.Membership.IsJoint.ShouldBeTrue();
-        wiped.Hear(wiped.Peer(2).AsksVote(9, 99, 9));
+        wiped.Receive(wiped.Peer(2).AsksVote(9, 99, 9));
         wiped.Sync();
         cluster.Sent<RequestVoteReply>(r => r.From == wiped.Id).ShouldAllBe(r => !r.IsGranted);
         cluster.Drop(m => m is RequestVoteReply);
         cluster.RunUntil(() =>
-            cluster.Nodes.Any(n => n.Role == Role.Leader && n.Core.Membership.BindingOf(wiped.Id) == 3001) && wiped.Core.CanVote);
-        VotersOf(wiped).ShouldBe([1, 2, 3, 4]);
+            cluster.Nodes.Any(n => n.Role == Role.Leader && n.Core.Membership.GetIncarnation(wiped.Id) == 3001) && wiped.Core.CanVote);
+        GetVoters(wiped).ShouldBe([1, 2, 3, 4]);
     }
 
     [Fact]
@@ -99,8 +99,8 @@ public sealed class WipedMemberTests
         Candidates.MakeSettledLeader(node);
         Beat(node);
         node.Change(7, Detach(5));
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
-        node.Core.Membership.BindingOf(CoreCluster.Id(3)).ShouldBe(3000ul, "one change at a time");
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
+        node.Core.Membership.GetIncarnation(CoreCluster.Id(3)).ShouldBe(3000ul, "one change at a time");
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class WipedMemberTests
         wiped.Core.CanVote.ShouldBeFalse("there is no leader to bind its new incarnation");
         wiped.Core.IsReplaced.ShouldBeTrue("it knows the founders");
         cluster.Nodes.ShouldAllBe(n => n.Role != Role.Leader || n.Id == CoreCluster.Id(1));
-        cluster.Rejoin(cluster[1]);
+        cluster.Reconnect(cluster[1]);
         cluster.Run(TimeSpan.FromSeconds(3));
         wiped.Core.CanVote.ShouldBeTrue();
     }
@@ -129,7 +129,7 @@ public sealed class WipedMemberTests
         wiped.Snapshot.Index.ShouldBeGreaterThan(0);
         wiped.State.Founding.ShouldBe(CoreCluster.View(3));
         wiped.Core.CanVote.ShouldBeTrue();
-        leader.Core.Membership.BindingOf(wiped.Id).ShouldBe(3001ul);
+        leader.Core.Membership.GetIncarnation(wiped.Id).ShouldBe(3001ul);
     }
 
     /// <summary>
@@ -144,11 +144,11 @@ public sealed class WipedMemberTests
             cluster[3], new(HardState.Initial with { Term = 5 }, []) { Snapshot = new(4, 5, bound, CoreCluster.View(3)) }, 3001);
         node.Turn();
         node.Sync();
-        node.Hear(node.Peer(2).AsksVote(5, 9, 5));
+        node.Receive(node.Peer(2).AsksVote(5, 9, 5));
         node.Sync();
-        node.Peer(2).Takes<RequestVoteReply>().IsGranted.ShouldBeFalse();
+        node.Peer(2).Take<RequestVoteReply>().IsGranted.ShouldBeFalse();
         node.Core.CanVote.ShouldBeFalse();
-        node.Hear(node.Peer(1).Beats(5));
+        node.Receive(node.Peer(1).Beats(5));
         node.Core.CanVote.ShouldBeTrue();
         node.Core.Vote.ShouldBe(CoreCluster.Id(1));
     }
@@ -165,7 +165,7 @@ public sealed class WipedMemberTests
             cluster[4].Wipe().Core.CanVote.ShouldBeFalse();
             cluster.Run(TimeSpan.FromSeconds(1));
             cluster[4].Core.CanVote.ShouldBeTrue();
-            leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(cluster[4].Options.Incarnation);
+            leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(cluster[4].Options.Incarnation);
         }
     }
 
@@ -177,27 +177,27 @@ public sealed class WipedMemberTests
         var older = new DurableState(cluster[4].State, [.. cluster[4].Entries]);
         cluster[4].Wipe();
         cluster.Run(TimeSpan.FromSeconds(1));
-        leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(4001ul);
+        leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(4001ul);
         leader.Change(7, Detach(4));
         cluster.Settle();
         cluster[4].IsUp = false;
         leader.Change(8, Learn(4));
         cluster.Settle();
-        leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(0ul);
+        leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(0ul);
 
         // The original data directory (4000) turns up again, and the node is treated like any other new member. Once the log binds
         // that directory, votes from its replacement (4001) no longer count.
         var found = cluster.Replace(cluster[4], older, 4000);
         cluster.Run(TimeSpan.FromSeconds(2));
-        leader.Core.Membership.BindingOf(found.Id).ShouldBe(4000ul);
-        LearnersOf(leader).ShouldBe([4]);
+        leader.Core.Membership.GetIncarnation(found.Id).ShouldBe(4000ul);
+        GetLearners(leader).ShouldBe([4]);
         leader.Change(9, Promote(4));
         cluster.Settle();
-        VotersOf(leader).ShouldBe([1, 2, 3, 4]);
+        GetVoters(leader).ShouldBe([1, 2, 3, 4]);
         cluster[3].IsUp = cluster[4].IsUp = leader.IsUp = false;
         var candidate = cluster[2];
-        cluster.PassDeadline(candidate);
-        candidate.Hear(
+        cluster.AdvanceToDeadline(candidate);
+        candidate.Receive(
             candidate.Peer(3).Votes(candidate.Term, isPreVote: true),
             (candidate.Peer(4) with { Incarnation = 4001 }).Votes(candidate.Term, isPreVote: true));
         candidate.Role.ShouldBe(Role.PreCandidate, "only two of four votes count");
@@ -212,8 +212,8 @@ public sealed class WipedMemberTests
         cluster.Settle();
         leader.Change(8, Attach(4));
         cluster.Run(TimeSpan.FromSeconds(2));
-        VotersOf(leader).ShouldBe([1, 2, 3, 4]);
-        leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(4000ul);
+        GetVoters(leader).ShouldBe([1, 2, 3, 4]);
+        leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(4000ul);
     }
 
     /// <summary>etcd's API adds a member without a name. The member sends its name later.</summary>
@@ -227,8 +227,8 @@ public sealed class WipedMemberTests
         cluster.Settle();
         leader.Change(8, new AddLearners([new(CoreCluster.Id(4), new("", "n4:7101", ""))]));
         cluster.Run(TimeSpan.FromSeconds(2));
-        leader.Core.Membership.BindingOf(CoreCluster.Id(4)).ShouldBe(4000ul);
-        leader.Core.Membership.Find(CoreCluster.Id(4))!.Contact.ShouldBe(CoreCluster.NewcomerOf(4).Contact);
+        leader.Core.Membership.GetIncarnation(CoreCluster.Id(4)).ShouldBe(4000ul);
+        leader.Core.Membership.Find(CoreCluster.Id(4))!.Contact.ShouldBe(CoreCluster.CreateNewcomer(4).Contact);
     }
 
     /// <summary>
@@ -249,12 +249,12 @@ public sealed class WipedMemberTests
         wiped.Core.CanVote.ShouldBeTrue("it knows no other member");
         var before = leader.Core.Log.LastIndex;
         cluster.Settle();
-        cluster.Pass(CoreCluster.Heartbeat * 2, leader);
+        cluster.Advance(CoreCluster.Heartbeat * 2, leader);
         cluster.Settle();
         wiped.Core.IsFoundedElsewhere.ShouldBeTrue();
         wiped.Core.Log.LastIndex.ShouldBe(0, "it accepts no entries from the other cluster");
         leader.Core.Log.LastIndex.ShouldBe(before);
-        leader.Core.Membership.BindingOf(wiped.Id).ShouldBe(1000ul);
+        leader.Core.Membership.GetIncarnation(wiped.Id).ShouldBe(1000ul);
         cluster.Nodes.Single(n => n.Id.Value > 1 && n != leader).IsUp = false;
         leader.Propose(51);
         cluster.Run(CoreCluster.Timeout / 2);
@@ -289,9 +289,9 @@ public sealed class WipedMemberTests
         {
             var wiped = cluster[1].Wipe();
             var view = new Voter[] { new(wiped.Id, wiped.Options.Incarnation), new(CoreCluster.Id(2), 2001) };
-            if (hasHeard) wiped.Hear(wiped.Peer(3).Beats(7));
+            if (hasHeard) wiped.Receive(wiped.Peer(3).Beats(7));
             var other = wiped.Peer(2) with { Incarnation = 2001 };
-            wiped.Hear(other.Introduces(FoundingPhase.Gathering), other.Introduces(FoundingPhase.Prepared, view));
+            wiped.Receive(other.Introduces(FoundingPhase.Gathering), other.Introduces(FoundingPhase.Prepared, view));
             wiped.Core.CanVote.ShouldBe(!hasHeard, "the remaining members of a lost cluster can found a new one");
         }
     }
@@ -304,32 +304,32 @@ public sealed class WipedMemberTests
         node.Change(7, Learn(4));
         Commit(node);
         var member = node.Peer(4) with { Incarnation = 4000 };
-        node.Hear(member.Introduces(FoundingPhase.Gathering));
+        node.Receive(member.Introduces(FoundingPhase.Gathering));
         Commit(node);
-        node.Hear(InSession(member.Acknowledges(1, 3), 2));
+        node.Receive(InSession(member.Acknowledges(1, 3), 2));
         node.Core.Followers.Single(f => f.Id == member.Id).MatchIndex.ShouldBe(3);
         node.Change(8, Detach(4));
         Commit(node);
         node.Change(9, Learn(4));
         Commit(node);
-        var again = node.Core.Followers.Single(f => f.Id == member.Id);
-        again.Session.ShouldBe(5);
-        node.Hear(InSession(member.Acknowledges(1, 3), 2), InSession(member.Confirms(1, 1), 2));
-        again.MatchIndex.ShouldBe(0, "the reply was sent before the member was removed");
-        again.Incarnation.ShouldBe(0ul);
-        node.Hear(InSession(member.Confirms(1, 1), 5));
-        again.Incarnation.ShouldBe(4000ul);
+        var progress = node.Core.Followers.Single(f => f.Id == member.Id);
+        progress.Session.ShouldBe(5);
+        node.Receive(InSession(member.Acknowledges(1, 3), 2), InSession(member.Confirms(1, 1), 2));
+        progress.MatchIndex.ShouldBe(0, "the reply was sent before the member was removed");
+        progress.Incarnation.ShouldBe(0ul);
+        node.Receive(InSession(member.Confirms(1, 1), 5));
+        progress.Incarnation.ShouldBe(4000ul);
     }
 
     [Fact]
     public void Every_reply_from_a_follower_carries_the_session()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).Beats(1) with { Session = 7 });
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [1]) with { Session = 7 });
+        node.Receive(node.Peer(2).Beats(1) with { Session = 7 });
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [1]) with { Session = 7 });
         node.Sync();
-        node.Hear(node.Peer(2).Appends(1, 9, 1, []) with { Session = 8 });
-        var answers = node.Peer(2).Takes();
+        node.Receive(node.Peer(2).Appends(1, 9, 1, []) with { Session = 8 });
+        var answers = node.Peer(2).Take();
         answers.OfType<HeartbeatReply>().ShouldHaveSingleItem().Session.ShouldBe(7);
         answers.OfType<AppendEntriesReply>().Select(a => a.Session).ShouldBe([7, 8]);
     }
@@ -342,7 +342,7 @@ public sealed class WipedMemberTests
     private static void Commit(CoreNode node)
     {
         node.Sync();
-        foreach (var number in new[] { 2, 3 }) node.Hear(node.Peer(number).Acknowledges(node.Term, node.Core.Log.LastIndex));
+        foreach (var number in new[] { 2, 3 }) node.Receive(node.Peer(number).Acknowledges(node.Term, node.Core.Log.LastIndex));
         node.CommitIndex.ShouldBe(node.Core.Log.LastIndex);
     }
 
@@ -350,7 +350,7 @@ public sealed class WipedMemberTests
     {
         foreach (var voter in node.Core.Membership.Voters)
             if (voter.Id != node.Id)
-                node.Hear(node.Peer((int)voter.Id.Value).Confirms(node.Term, 0));
+                node.Receive(node.Peer((int)voter.Id.Value).Confirms(node.Term, 0));
     }
 
     /// <summary>Elects a leader, writes something and compacts all logs.</summary>

@@ -20,10 +20,10 @@ public sealed class DetachTests
         leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotLeader);
         var next = cluster.Nodes.Single(n => n.Role == Role.Leader);
         next.Term.ShouldBe(2);
-        VotersOf(next).ShouldBe([1, 2, 3]);
+        GetVoters(next).ShouldBe([1, 2, 3]);
         next.Change(8, Detach(1));
         cluster.Settle();
-        VotersOf(next).ShouldBe([2, 3]);
+        GetVoters(next).ShouldBe([2, 3]);
         next.Term.ShouldBe(2, "the cluster always had a leader");
     }
 
@@ -33,15 +33,15 @@ public sealed class DetachTests
         var node = LeaderThatRemovesItself();
         node.Core.Membership.IsJoint.ShouldBeTrue();
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2), node.Peer(3).Acknowledges(1, 2));
-        VotersOf(node).ShouldBe([2, 3]);
+        node.Receive(node.Peer(2).Acknowledges(1, 2), node.Peer(3).Acknowledges(1, 2));
+        GetVoters(node).ShouldBe([2, 3]);
         node.Sync();
         node.Role.ShouldBe(Role.Leader, "it remains the leader of a configuration that excludes it");
-        node.Hear(node.Peer(2).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3));
         node.CommitIndex.ShouldBe(2, "its own log does not count");
         node.Role.ShouldBe(Role.Leader);
         node.Cluster.Drop();
-        node.Hear(node.Peer(3).Acknowledges(1, 3));
+        node.Receive(node.Peer(3).Acknowledges(1, 3));
         node.CommitIndex.ShouldBe(3);
         node.ChangesDone.ShouldHaveSingleItem().RequestId.ShouldBe(7);
         node.Role.ShouldBe(Role.Follower);
@@ -55,11 +55,11 @@ public sealed class DetachTests
     {
         var node = LeaderThatRemovesItself();
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2), node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2), node.Peer(3).Acknowledges(1, 2));
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 3), node.Peer(3).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3), node.Peer(3).Acknowledges(1, 3));
         node.Cluster.Drop();
-        node.Cluster.Pass(TimeSpan.FromSeconds(3), node);
+        node.Cluster.Advance(TimeSpan.FromSeconds(3), node);
         node.Role.ShouldBe(Role.Follower);
         node.Cluster.Network.ShouldBeEmpty();
     }
@@ -71,15 +71,15 @@ public sealed class DetachTests
     public void A_member_outside_an_uncommitted_configuration_can_start_an_election_without_its_own_vote()
     {
         var cluster = CoreCluster.From(2, n => new(new(1, MemberId.None, true, CoreCluster.View(2)), n == 1
-            ? [EntryOf(1, 1, Joint([1, 2], [2])), EntryOf(2, 1, new([CoreCluster.View(2)[1]]))]
-            : [EntryOf(1, 1, Joint([1, 2], [2]))]));
+            ? [CreateConfigEntry(1, 1, Joint([1, 2], [2])), CreateConfigEntry(2, 1, new([CoreCluster.View(2)[1]]))]
+            : [CreateConfigEntry(1, 1, Joint([1, 2], [2]))]));
         var removed = cluster[1];
-        cluster.PassDeadline(removed);
+        cluster.AdvanceToDeadline(removed);
         removed.Role.ShouldBe(Role.PreCandidate, "its own vote does not count");
         cluster.Run(TimeSpan.FromSeconds(3));
         var leader = cluster[2];
         leader.Role.ShouldBe(Role.Leader);
-        VotersOf(leader).ShouldBe([2]);
+        GetVoters(leader).ShouldBe([2]);
         leader.CommitIndex.ShouldBe(leader.Core.Log.LastIndex);
         removed.Role.ShouldBe(Role.Follower);
     }
@@ -93,7 +93,7 @@ public sealed class DetachTests
         cluster.Settle();
         var removed = cluster[3];
         removed.CommitIndex.ShouldBe(leader.CommitIndex, "it has the committed entry that detached it");
-        VotersOf(removed).ShouldBe([1, 2]);
+        GetVoters(removed).ShouldBe([1, 2]);
         leader.Configurations[^1].Departing.ShouldBeEmpty();
         cluster.Run(TimeSpan.FromSeconds(3));
         removed.RoleChanges.ShouldAllBe(c => c.To == Role.Follower);
@@ -111,7 +111,7 @@ public sealed class DetachTests
         leader.Configurations[^1].Departing.ShouldHaveSingleItem().Id.ShouldBe(CoreCluster.Id(4));
         cluster.Run(TimeSpan.FromSeconds(5));
         leader.Configurations[^1].Departing.ShouldBeEmpty("the leader stops sending to it after a while");
-        cluster.Rejoin(cluster[4]);
+        cluster.Reconnect(cluster[4]);
         cluster.Run(TimeSpan.FromSeconds(5));
         cluster[4].RoleChanges.ShouldContain(c => c.To == Role.PreCandidate);
         cluster[4].Term.ShouldBe(1);
@@ -124,12 +124,12 @@ public sealed class DetachTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         node.Change(7, Detach(3));
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
-        VotersOf(node).ShouldBe([1, 2]);
-        node.Hear(node.Peer(3).Confirms(9, 0), node.Peer(3).AsksVote(9, 9, 9), node.Peer(3).Acknowledges(9, 0));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
+        GetVoters(node).ShouldBe([1, 2]);
+        node.Receive(node.Peer(3).Confirms(9, 0), node.Peer(3).AsksVote(9, 9, 9), node.Peer(3).Acknowledges(9, 0));
         node.Role.ShouldBe(Role.Leader);
         node.Term.ShouldBe(1);
     }
@@ -139,12 +139,12 @@ public sealed class DetachTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         node.Change(7, Detach(3));
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
-        VotersOf(node).ShouldBe([1, 2]);
-        node.Hear(node.Peer(3).Votes(9, isGranted: false, requestTerm: 1));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
+        GetVoters(node).ShouldBe([1, 2]);
+        node.Receive(node.Peer(3).Votes(9, isGranted: false, requestTerm: 1));
         (node.Role, node.Term).ShouldBe((Role.Leader, 1));
     }
 
@@ -155,7 +155,7 @@ public sealed class DetachTests
         var leader = cluster.Elect(1);
         leader.Change(7, Learn(4));
         cluster.Settle();
-        leader.Hear((leader.Peer(4) with { Incarnation = 4000 }).Confirms(9, 0));
+        leader.Receive((leader.Peer(4) with { Incarnation = 4000 }).Confirms(9, 0));
         leader.Term.ShouldBe(9);
     }
 
@@ -164,15 +164,15 @@ public sealed class DetachTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
-        node.Hear(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         node.Change(7, Detach(1));
         node.Core.Membership.IsJoint.ShouldBeFalse("it waits for its successor");
         node.Propose(8);
         node.Refused.ShouldContain(8);
         for (var beat = 0; beat < 7; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         }
 
         return node;

@@ -20,11 +20,11 @@ public sealed class JointConsensusTests
         cluster.Join();
         cluster.Join();
         leader.Change(7, Attach(4, 5));
-        cluster.RunUntil(() => VotersOf(leader).Length == 5 && leader.Configurations[^1].IsCommitted && !leader.Core.Membership.IsJoint);
+        cluster.RunUntil(() => GetVoters(leader).Length == 5 && leader.Configurations[^1].IsCommitted && !leader.Core.Membership.IsJoint);
         leader.ChangesDone.ShouldHaveSingleItem().RequestId.ShouldBe(7);
         leader.Term.ShouldBe(1);
         cluster.Run(TimeSpan.FromSeconds(1));
-        cluster.Nodes.ShouldAllBe(n => VotersOf(n).SequenceEqual(new[] { 1, 2, 3, 4, 5 }) && n.Core.CanVote);
+        cluster.Nodes.ShouldAllBe(n => GetVoters(n).SequenceEqual(new[] { 1, 2, 3, 4, 5 }) && n.Core.CanVote);
         leader.LogEntries.Count(e => e.Kind == EntryKind.Configuration && Membership.Decode(e.Payload.Span).IsJoint)
             .ShouldBe(1, "both members are promoted in one change");
     }
@@ -36,7 +36,7 @@ public sealed class JointConsensusTests
         var leader = cluster.Elect(1);
         leader.Change(7, Detach(4, 5));
         cluster.Settle();
-        VotersOf(leader).ShouldBe([1, 2, 3]);
+        GetVoters(leader).ShouldBe([1, 2, 3]);
         leader.ChangesDone.ShouldHaveSingleItem().Membership.Members.Length.ShouldBe(3);
         cluster[2].IsUp = false;
         leader.Propose(8);
@@ -52,15 +52,15 @@ public sealed class JointConsensusTests
         Heartbeats(node, 2, 3);
         node.Change(7, Detach(3));
         node.Core.Membership.IsJoint.ShouldBeTrue("a configuration takes effect as soon as it is appended");
-        OutgoingOf(node).ShouldBe([1, 2, 3]);
-        VotersOf(node).ShouldBe([1, 2]);
+        GetOutgoing(node).ShouldBe([1, 2, 3]);
+        GetVoters(node).ShouldBe([1, 2]);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
         node.Core.Membership.IsJoint.ShouldBeFalse("C_new follows immediately");
         node.ChangesDone.ShouldBeEmpty();
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3));
         node.ChangesDone.ShouldHaveSingleItem().RequestId.ShouldBe(7);
     }
 
@@ -70,9 +70,9 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 2, 4 }, true)]
     public void In_the_joint_phase_an_entry_is_committed_by_both_majorities(int[] holders, bool isCommitted)
     {
-        var node = LeaderOf(Joint([1, 2, 3], [1, 4, 5]));
+        var node = CreateLeader(Joint([1, 2, 3], [1, 4, 5]));
         node.Sync();
-        foreach (var holder in holders) node.Hear(node.Peer(holder).Acknowledges(2, 2));
+        foreach (var holder in holders) node.Receive(node.Peer(holder).Acknowledges(2, 2));
         (node.CommitIndex == 2).ShouldBe(isCommitted);
     }
 
@@ -84,9 +84,9 @@ public sealed class JointConsensusTests
     {
         foreach (var isPreVote in new[] { true, false })
         {
-            var node = Holding(Joint([1, 2, 3], [1, 4, 5]), 1);
+            var node = CreateNode(Joint([1, 2, 3], [1, 4, 5]), 1);
             MakeCandidate(node, isPreVote);
-            foreach (var voter in voters) node.Hear(node.Peer(voter).Votes(node.Term, isPreVote: isPreVote));
+            foreach (var voter in voters) node.Receive(node.Peer(voter).Votes(node.Term, isPreVote: isPreVote));
             (node.Role == (isPreVote ? Role.Candidate : Role.Leader)).ShouldBe(isElected);
         }
     }
@@ -96,11 +96,11 @@ public sealed class JointConsensusTests
     [InlineData(2, 3)]
     public void In_the_joint_phase_a_candidate_without_one_of_the_majorities_loses(int one, int other)
     {
-        var node = Holding(Joint([1, 2, 3], [1, 4, 5]), 1);
+        var node = CreateNode(Joint([1, 2, 3], [1, 4, 5]), 1);
         MakeCandidate(node, isPreVote: false);
-        node.Hear(node.Peer(one).Votes(2, isGranted: false));
+        node.Receive(node.Peer(one).Votes(2, isGranted: false));
         node.Role.ShouldBe(Role.Candidate);
-        node.Hear(node.Peer(other).Votes(2, isGranted: false));
+        node.Receive(node.Peer(other).Votes(2, isGranted: false));
         node.Role.ShouldBe(Role.Follower);
     }
 
@@ -112,7 +112,7 @@ public sealed class JointConsensusTests
     {
         var node = SettledJointLeader();
         node.Read(9);
-        foreach (var voter in voters) node.Hear(node.Peer(voter).Confirms(2, node.Cluster.Sent<Heartbeat>().Max(h => h.Round)));
+        foreach (var voter in voters) node.Receive(node.Peer(voter).Confirms(2, node.Cluster.Sent<Heartbeat>().Max(h => h.Round)));
         (node.Reads.Count == 1).ShouldBe(isConfirmed);
     }
 
@@ -120,14 +120,14 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 5 }, true)]
-    public void In_the_joint_phase_a_leader_steps_down_unless_both_majorities_respond(int[] heard, bool stays)
+    public void In_the_joint_phase_a_leader_steps_down_unless_both_majorities_respond(int[] responders, bool stays)
     {
         var node = SettledJointLeader();
         for (var beat = 0; beat < 20; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
             if (node.Role != Role.Leader) break;
-            Heartbeats(node, heard);
+            Heartbeats(node, responders);
         }
 
         (node.Role == Role.Leader).ShouldBe(stays);
@@ -136,14 +136,14 @@ public sealed class JointConsensusTests
     [Fact]
     public void A_leader_elected_in_the_joint_phase_completes_the_change()
     {
-        var node = LeaderOf(Joint([1, 2, 3], [1, 4, 5]));
+        var node = CreateLeader(Joint([1, 2, 3], [1, 4, 5]));
         node.Core.Log.LastIndex.ShouldBe(2, "only the no-op has been appended");
         node.Core.Membership.IsJoint.ShouldBeTrue();
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(2, 2), node.Peer(4).Acknowledges(2, 2));
+        node.Receive(node.Peer(2).Acknowledges(2, 2), node.Peer(4).Acknowledges(2, 2));
         node.Core.Log.LastIndex.ShouldBe(3);
         node.Core.Membership.IsJoint.ShouldBeFalse();
-        VotersOf(node).ShouldBe([1, 4, 5]);
+        GetVoters(node).ShouldBe([1, 4, 5]);
     }
 
     [Fact]
@@ -155,9 +155,9 @@ public sealed class JointConsensusTests
         node.Change(7, Detach(3));
         node.Core.Membership.IsJoint.ShouldBeTrue();
         node.Sync();
-        node.Hear(node.Peer(2).Appends(2, 1, 1, [2]));
+        node.Receive(node.Peer(2).Appends(2, 1, 1, [2]));
         node.Core.Membership.IsJoint.ShouldBeFalse();
-        VotersOf(node).ShouldBe([1, 2, 3]);
+        GetVoters(node).ShouldBe([1, 2, 3]);
         var refused = node.ChangesRefused.ShouldHaveSingleItem();
         refused.Refusal.ShouldBe(MembershipRefusal.OutcomeUnknown);
         node.Configurations[^1].Latest.ShouldBe(node.Core.Membership);
@@ -172,7 +172,7 @@ public sealed class JointConsensusTests
         node.Change(7, Detach(3));
         node.Change(8, Learn(4));
         node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRefusal.NotReady, MembershipRefusal.NotReady]);
-        node.Hear(node.Peer(2).Acknowledges(1, 1));
+        node.Receive(node.Peer(2).Acknowledges(1, 1));
         Heartbeats(node, 2, 3);
         node.Change(9, Detach(3));
         node.Core.Membership.IsJoint.ShouldBeTrue();
@@ -186,20 +186,20 @@ public sealed class JointConsensusTests
         Heartbeats(node, 2, 3);
         node.Change(7, Detach(3));
         node.Change(8, Learn(4));
-        Committed(node, 2);
+        Commit(node, 2);
         node.Change(9, Learn(4));
         node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRefusal.ChangeInProgress, MembershipRefusal.ChangeInProgress]);
-        Committed(node, 2);
+        Commit(node, 2);
         node.Change(10, Learn(4));
         node.ChangesRefused.Count.ShouldBe(2);
-        LearnersOf(node).ShouldBe([4]);
+        GetLearners(node).ShouldBe([4]);
     }
 
     [Fact]
     public void A_follower_refuses_changes()
     {
         var node = CoreCluster.Of(3)[1];
-        node.Hear(node.Peer(2).Beats(1));
+        node.Receive(node.Peer(2).Beats(1));
         node.Change(7, Learn(4));
         node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotLeader);
     }
@@ -213,10 +213,10 @@ public sealed class JointConsensusTests
         cluster.Run(TimeSpan.FromSeconds(1));
         leader.Change(7, Detach(3));
         leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NoMajority);
-        VotersOf(leader).ShouldBe([1, 2, 3]);
+        GetVoters(leader).ShouldBe([1, 2, 3]);
         leader.Change(8, Detach(2));
         cluster.Settle();
-        VotersOf(leader).ShouldBe([1, 3]);
+        GetVoters(leader).ShouldBe([1, 3]);
     }
 
     [Fact]
@@ -224,12 +224,12 @@ public sealed class JointConsensusTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
-        node.Hear(node.Peer(2).Acknowledges(1, 1));
+        node.Receive(node.Peer(2).Acknowledges(1, 1));
         node.Change(7, Detach(2));
         node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotReady);
         for (var beat = 0; beat < 8; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
             Heartbeats(node, 2);
         }
 
@@ -264,7 +264,7 @@ public sealed class JointConsensusTests
         leader.Change(1, Learn(4));
         cluster.Settle();
         var last = leader.Core.Log.LastIndex;
-        leader.Change(7, Bad(change));
+        leader.Change(7, CreateBadChange(change));
         var refused = leader.ChangesRefused.ShouldHaveSingleItem();
         refused.Refusal.ToString().ShouldBe(refusal);
         refused.Text.ShouldNotBeEmpty();
@@ -304,12 +304,12 @@ public sealed class JointConsensusTests
         cluster.Nodes.ShouldAllBe(n => n.Core.Membership.Find(CoreCluster.Id(2))!.Contact == new MemberContact("two", "two:2", "two:3"));
     }
 
-    private static MembershipChange Bad(string change) => change switch
+    private static MembershipChange CreateBadChange(string change) => change switch
     {
         "add a voter" => Attach(5, 2),
         "add a learner" => Learn(4),
         "add a member twice" => Attach(5, 5),
-        "add an address twice" => new AddLearners([new(CoreCluster.Id(5), CoreCluster.NewcomerOf(4).Contact)]),
+        "add an address twice" => new AddLearners([new(CoreCluster.Id(5), CoreCluster.CreateNewcomer(4).Contact)]),
         "add no members" => Attach(),
         "add too many" => Learn([.. Enumerable.Range(10, Membership.MaxMembers)]),
         "add a long name" => new AddLearners([new(CoreCluster.Id(5), new(new string('n', 256), "", ""))]),
@@ -321,32 +321,32 @@ public sealed class JointConsensusTests
         "promote a voter" => Promote(2),
         "promote a lagging learner" => Promote(4),
         "update a non-member" => new UpdateContact(CoreCluster.Id(5), new("x", "", "")),
-        _ => new UpdateContact(CoreCluster.Id(2), CoreCluster.NewcomerOf(4).Contact),
+        _ => new UpdateContact(CoreCluster.Id(2), CoreCluster.CreateNewcomer(4).Contact),
     };
 
     /// <summary>Member 1 of five. Its log has one configuration.</summary>
-    private static CoreNode Holding(Membership membership, long term)
+    private static CoreNode CreateNode(Membership membership, long term)
     {
-        var cluster = CoreCluster.From(5, n => new(new(term, MemberId.None, true, CoreCluster.View(3)), [EntryOf(1, term, membership)]));
+        var cluster = CoreCluster.From(5, n => new(new(term, MemberId.None, true, CoreCluster.View(3)), [CreateConfigEntry(1, term, membership)]));
         return cluster[1];
     }
 
     private static void MakeCandidate(CoreNode node, bool isPreVote)
     {
-        node.Cluster.PassDeadline(node);
+        node.Cluster.AdvanceToDeadline(node);
         node.Role.ShouldBe(Role.PreCandidate);
         if (isPreVote) return;
-        node.Hear(node.Peer(2).Votes(node.Term, isPreVote: true), node.Peer(4).Votes(node.Term, isPreVote: true));
+        node.Receive(node.Peer(2).Votes(node.Term, isPreVote: true), node.Peer(4).Votes(node.Term, isPreVote: true));
         node.Sync();
         node.Role.ShouldBe(Role.Candidate);
     }
 
     /// <summary>A leader of term 2. Its log has a configuration of term 1, followed by the first entry of its own term.</summary>
-    private static CoreNode LeaderOf(Membership membership)
+    private static CoreNode CreateLeader(Membership membership)
     {
-        var node = Holding(membership, 1);
+        var node = CreateNode(membership, 1);
         MakeCandidate(node, isPreVote: false);
-        node.Hear(node.Peer(2).Votes(2), node.Peer(4).Votes(2));
+        node.Receive(node.Peer(2).Votes(2), node.Peer(4).Votes(2));
         node.Role.ShouldBe(Role.Leader);
         node.Cluster.Drop();
         return node;
@@ -356,14 +356,14 @@ public sealed class JointConsensusTests
     private static CoreNode SettledJointLeader()
     {
         var cluster = CoreCluster.From(
-            5, n => new(new(1, MemberId.None, true, CoreCluster.View(5)), [EntryOf(1, 1, new(CoreCluster.View(5)))]));
+            5, n => new(new(1, MemberId.None, true, CoreCluster.View(5)), [CreateConfigEntry(1, 1, new(CoreCluster.View(5)))]));
         var node = cluster[1];
-        cluster.PassDeadline(node);
-        foreach (var number in new[] { 2, 3 }) node.Hear(node.Peer(number).Votes(1, isPreVote: true));
+        cluster.AdvanceToDeadline(node);
+        foreach (var number in new[] { 2, 3 }) node.Receive(node.Peer(number).Votes(1, isPreVote: true));
         node.Sync();
-        foreach (var number in new[] { 2, 3 }) node.Hear(node.Peer(number).Votes(2));
+        foreach (var number in new[] { 2, 3 }) node.Receive(node.Peer(number).Votes(2));
         node.Sync();
-        foreach (var number in new[] { 2, 3, 4, 5 }) node.Hear(node.Peer(number).Acknowledges(2, 2));
+        foreach (var number in new[] { 2, 3, 4, 5 }) node.Receive(node.Peer(number).Acknowledges(2, 2));
         node.CommitIndex.ShouldBe(2);
         node.Change(1, Detach(2, 3));
         node.Core.Membership.IsJoint.ShouldBeTrue();
@@ -373,13 +373,13 @@ public sealed class JointConsensusTests
 
     private static void Heartbeats(CoreNode node, params int[] numbers)
     {
-        foreach (var number in numbers) node.Hear(node.Peer(number).Confirms(node.Term, 0));
+        foreach (var number in numbers) node.Receive(node.Peer(number).Confirms(node.Term, 0));
     }
 
     /// <summary>Makes all of the leader's entries durable on its own disk and on one peer.</summary>
-    private static void Committed(CoreNode node, int peer)
+    private static void Commit(CoreNode node, int peer)
     {
         node.Sync();
-        node.Hear(node.Peer(peer).Acknowledges(node.Term, node.Core.Log.LastIndex));
+        node.Receive(node.Peer(peer).Acknowledges(node.Term, node.Core.Log.LastIndex));
     }
 }

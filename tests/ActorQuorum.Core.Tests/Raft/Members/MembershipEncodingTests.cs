@@ -54,25 +54,25 @@ public sealed class MembershipEncodingTests
     public void Snapshot_metadata_round_trips()
     {
         SnapshotMetadata[] samples = [SnapshotMetadata.None, new(9, 4, Rich, CoreCluster.View(3)), new(9, 4, Membership.Empty, [])];
-        foreach (var mark in samples)
+        foreach (var metadata in samples)
         {
-            SnapshotMetadata.TryDecode(mark.Encode(), out var read).ShouldBeTrue();
-            (read.Index, read.Term).ShouldBe((mark.Index, mark.Term));
-            read.Membership.Members.ShouldBe(mark.Membership.Members);
-            read.Founding.ShouldBe(mark.Founding);
+            SnapshotMetadata.TryDecode(metadata.Encode(), out var read).ShouldBeTrue();
+            (read.Index, read.Term).ShouldBe((metadata.Index, metadata.Term));
+            read.Membership.Members.ShouldBe(metadata.Membership.Members);
+            read.Founding.ShouldBe(metadata.Founding);
         }
     }
 
     [Fact]
     public void Snapshot_metadata_is_updated_by_each_applied_entry()
     {
-        var founders = EntryOf(1, 1, new(CoreCluster.View(3)));
-        var grown = EntryOf(3, 2, Rich);
-        var mark = SnapshotMetadata.None.After([founders, Logs.EntryOf(2, 1)]).After([grown, Logs.EntryOf(4, 3)]).After([]);
-        (mark.Index, mark.Term).ShouldBe((4, 3));
-        mark.Membership.Members.ShouldBe(Rich.Members);
-        mark.Founding.ShouldBe(CoreCluster.View(3));
-        Should.Throw<InvariantViolationException>(() => mark.After([Logs.EntryOf(6, 3)]));
+        var founders = CreateConfigEntry(1, 1, new(CoreCluster.View(3)));
+        var grown = CreateConfigEntry(3, 2, Rich);
+        var metadata = SnapshotMetadata.None.After([founders, Logs.CreateEntry(2, 1)]).After([grown, Logs.CreateEntry(4, 3)]).After([]);
+        (metadata.Index, metadata.Term).ShouldBe((4, 3));
+        metadata.Membership.Members.ShouldBe(Rich.Members);
+        metadata.Founding.ShouldBe(CoreCluster.View(3));
+        Should.Throw<InvariantViolationException>(() => metadata.After([Logs.CreateEntry(6, 3)]));
     }
 
     [Fact]
@@ -80,13 +80,13 @@ public sealed class MembershipEncodingTests
     {
         var configuration = Rich.Encode();
         var change = Attach(4, 5).Encode();
-        var mark = new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode();
+        var metadata = new SnapshotMetadata(9, 4, Rich, CoreCluster.View(3)).Encode();
         for (var length = 0; length < configuration.Length; length++)
             MembershipEncoding.TryDecode(configuration.AsSpan(0, length), out _).ShouldBeFalse();
         for (var length = 0; length < change.Length; length++)
             MembershipChange.TryDecode(change.AsSpan(0, length), out _).ShouldBeFalse();
         for (var length = 1; length < 16; length++)
-            SnapshotMetadata.TryDecode(mark.AsSpan(0, mark.Length - length), out _).ShouldBeFalse();
+            SnapshotMetadata.TryDecode(metadata.AsSpan(0, metadata.Length - length), out _).ShouldBeFalse();
         MembershipEncoding.TryDecode([.. configuration, 0], out _).ShouldBeFalse("there is a trailing byte");
         MembershipChange.TryDecode([.. change, 0], out _).ShouldBeFalse();
     }
@@ -117,11 +117,11 @@ public sealed class MembershipEncodingTests
     {
         var one = new ClusterMember(CoreCluster.Id(1), 1) { IsVoter = true };
         var two = new ClusterMember(CoreCluster.Id(2), 2) { Session = 5 };
-        IsRead(one, two).ShouldBeTrue();
-        IsRead(two, one).ShouldBeFalse();
-        IsRead(one, one with { Session = 5 }).ShouldBeFalse();
-        IsRead(two).ShouldBeFalse("there is no voter");
-        IsRead(two with { Id = MemberId.None, IsVoter = true }).ShouldBeFalse();
+        CanDecode(one, two).ShouldBeTrue();
+        CanDecode(two, one).ShouldBeFalse();
+        CanDecode(one, one with { Session = 5 }).ShouldBeFalse();
+        CanDecode(two).ShouldBeFalse("there is no voter");
+        CanDecode(two with { Id = MemberId.None, IsVoter = true }).ShouldBeFalse();
         MembershipEncoding.TryDecode(new byte[16], out _).ShouldBeFalse();
     }
 
@@ -134,6 +134,6 @@ public sealed class MembershipEncodingTests
         MembershipChange.TryDecode(Promote([.. Enumerable.Range(1, Membership.MaxMembers + 1)]).Encode(), out _).ShouldBeFalse();
     }
 
-    private static bool IsRead(params ClusterMember[] members) =>
+    private static bool CanDecode(params ClusterMember[] members) =>
         MembershipEncoding.TryDecode(new Membership([.. members]).Encode(), out _);
 }

@@ -21,9 +21,9 @@ public sealed class PromotionTests
         leader.Change(7, Attach(4));
         cluster.Settle();
         leader.ChangesDone.ShouldHaveSingleItem().Membership.Find(CoreCluster.Id(4))!.IsPending.ShouldBeTrue();
-        VotersOf(leader).ShouldBe([1, 2, 3]);
+        GetVoters(leader).ShouldBe([1, 2, 3]);
         cluster.Join();
-        cluster.RunUntil(() => VotersOf(leader).Length == 4 && !leader.Core.Membership.IsJoint);
+        cluster.RunUntil(() => GetVoters(leader).Length == 4 && !leader.Core.Membership.IsJoint);
         leader.ChangesDone.Count.ShouldBe(1, "the request is answered only once");
     }
 
@@ -36,7 +36,7 @@ public sealed class PromotionTests
         var learner = cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(1));
         learner.Core.CanVote.ShouldBeTrue();
-        LearnersOf(leader).ShouldBe([4]);
+        GetLearners(leader).ShouldBe([4]);
         cluster[2].IsUp = false;
         leader.Propose(8);
         cluster.Settle();
@@ -63,7 +63,7 @@ public sealed class PromotionTests
         learner.Leader().ShouldBe(MemberId.None);
         learner.Role.ShouldBe(Role.Follower);
         learner.Term.ShouldBe(1);
-        cluster.Rejoin(learner);
+        cluster.Reconnect(learner);
         cluster.Run(CoreCluster.Timeout);
         learner.Leader().ShouldBe(leader.Id);
     }
@@ -76,10 +76,10 @@ public sealed class PromotionTests
         leader.Change(7, Learn(4));
         cluster.Join();
         cluster.Run(AttachTimeout * 2);
-        LearnersOf(leader).ShouldBe([4]);
+        GetLearners(leader).ShouldBe([4]);
         leader.Change(8, Promote(4));
         cluster.Settle();
-        VotersOf(leader).ShouldBe([1, 2, 3, 4]);
+        GetVoters(leader).ShouldBe([1, 2, 3, 4]);
         leader.ChangesDone.Select(d => d.RequestId).ShouldBe([7, 8]);
     }
 
@@ -100,7 +100,7 @@ public sealed class PromotionTests
         leader.Change(9, Promote(4));
         leader.ChangesRefused[^1].Text.ShouldContain("does not answer");
         leader.ChangesRefused.ShouldAllBe(r => r.Refusal == MembershipRefusal.LearnerNotReady);
-        LearnersOf(leader).ShouldBe([4]);
+        GetLearners(leader).ShouldBe([4]);
     }
 
     [Fact]
@@ -108,16 +108,16 @@ public sealed class PromotionTests
     {
         var (timeout, start) = (CoreCluster.Timeout, TimeSpan.FromSeconds(1));
         var follower = new Progress(CoreCluster.Id(4), 1, 1, start);
-        follower.Matched(1, lastIndex: 100, start);
+        follower.RecordMatch(1, lastIndex: 100, start);
         follower.HasCaughtUp(100, start, timeout).ShouldBeFalse("the first round has only just begun");
-        follower.Matched(99, lastIndex: 150, start + timeout);
+        follower.RecordMatch(99, lastIndex: 150, start + timeout);
         follower.HasCaughtUp(150, start + timeout, timeout).ShouldBeFalse();
-        follower.Matched(100, lastIndex: 150, start + timeout);
+        follower.RecordMatch(100, lastIndex: 150, start + timeout);
         follower.HasCaughtUp(150, start + timeout, timeout).ShouldBeFalse("the round took a whole timeout");
-        follower.Matched(150, lastIndex: 180, start + (timeout * 1.5));
+        follower.RecordMatch(150, lastIndex: 180, start + (timeout * 1.5));
         follower.HasCaughtUp(180, start + (timeout * 1.5), timeout).ShouldBeTrue();
         follower.HasCaughtUp(180, start + (timeout * 2.5), timeout).ShouldBeFalse("the next round takes too long");
-        follower.Matched(180, lastIndex: 180, start + (timeout * 9));
+        follower.RecordMatch(180, lastIndex: 180, start + (timeout * 9));
         follower.HasCaughtUp(180, start + (timeout * 9), timeout).ShouldBeTrue("it has all entries");
     }
 
@@ -130,14 +130,14 @@ public sealed class PromotionTests
         cluster.Run(TimeSpan.FromSeconds(2));
         leader.Change(8, Attach(4));
         cluster.Join();
-        cluster.RunUntil(() => VotersOf(leader).Length == 4 && !leader.Core.Membership.IsJoint);
+        cluster.RunUntil(() => GetVoters(leader).Length == 4 && !leader.Core.Membership.IsJoint);
         leader.Core.Membership.Find(CoreCluster.Id(9))!.IsPending.ShouldBeTrue();
         cluster.Run(AttachTimeout);
         leader.Core.Membership.Find(CoreCluster.Id(9))!.IsPending.ShouldBeFalse("its promotion has timed out");
-        LearnersOf(leader).ShouldBe([9]);
+        GetLearners(leader).ShouldBe([9]);
         leader.Change(9, Detach(9));
         cluster.Settle();
-        LearnersOf(leader).ShouldBeEmpty();
+        GetLearners(leader).ShouldBeEmpty();
         leader.Term.ShouldBe(1);
     }
 
@@ -149,10 +149,10 @@ public sealed class PromotionTests
         leader.Change(7, Attach(4, 5));
         cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(3));
-        VotersOf(leader).ShouldBe([1, 2, 3]);
+        GetVoters(leader).ShouldBe([1, 2, 3]);
         cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(2));
-        VotersOf(leader).ShouldBe([1, 2, 3, 4, 5]);
+        GetVoters(leader).ShouldBe([1, 2, 3, 4, 5]);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class PromotionTests
         cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(1));
         var bound = cluster[2].Core.Membership.Find(CoreCluster.Id(4))!;
-        bound.Incarnation.ShouldBe(CoreCluster.IncarnationOf(4));
+        bound.Incarnation.ShouldBe(CoreCluster.GetIncarnation(4));
         bound.Contact.ShouldBe(new("n4", "given:1", "n4:2379"));
     }
 
@@ -193,8 +193,8 @@ public sealed class PromotionTests
         joiner.RoleChanges.ShouldBeEmpty();
         joiner.State.ShouldBe(HardState.Initial);
         joiner.Core.UnknownFounders.ShouldBeEmpty();
-        joiner.Hear(joiner.Peer(1).Introduces(FoundingPhase.Prepared, [.. CoreCluster.View(2)]));
-        joiner.Hear(joiner.Peer(1).Introduces(FoundingPhase.Proven, new Voter(joiner.Id, joiner.Options.Incarnation)));
+        joiner.Receive(joiner.Peer(1).Introduces(FoundingPhase.Prepared, [.. CoreCluster.View(2)]));
+        joiner.Receive(joiner.Peer(1).Introduces(FoundingPhase.Proven, new Voter(joiner.Id, joiner.Options.Incarnation)));
         joiner.Sync();
         joiner.Core.CanVote.ShouldBeFalse();
     }
@@ -207,7 +207,7 @@ public sealed class PromotionTests
         founder.Propose(1);
         Grow(cluster, founder, 1);
         Grow(cluster, founder, 1);
-        VotersOf(founder).ShouldBe([1, 2, 3]);
+        GetVoters(founder).ShouldBe([1, 2, 3]);
         founder.IsUp = false;
         cluster.RunUntil(() => cluster.Nodes.Any(n => n.IsUp && n.Role == Role.Leader));
         var next = cluster.Nodes.Single(n => n.IsUp && n.Role == Role.Leader);
@@ -219,7 +219,7 @@ public sealed class PromotionTests
     [Fact]
     public void The_first_configuration_contains_the_addresses_from_the_configuration_files()
     {
-        var contacts = Enumerable.Range(1, 3).Select(CoreCluster.NewcomerOf).ToList();
+        var contacts = Enumerable.Range(1, 3).Select(CoreCluster.CreateNewcomer).ToList();
         var cluster = CoreCluster.Fresh(3, o => o with { Contacts = [.. contacts] });
         cluster.RunUntil(() => cluster.Nodes.All(n => n.CommitIndex > 0));
         foreach (var node in cluster.Nodes)

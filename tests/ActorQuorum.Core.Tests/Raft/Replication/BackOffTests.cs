@@ -31,8 +31,8 @@ public sealed class BackOffTests
         cluster.Isolate(cluster[2]);
         cluster.Elect(1);
         cluster[1].Term.ShouldBe(8);
-        cluster.Rejoin(cluster[2]);
-        cluster.Watch = node =>
+        cluster.Reconnect(cluster[2]);
+        cluster.OnTurnEnded = node =>
         {
             if (node.Id == cluster[1].Id) probes = Math.Max(probes, cluster.Sent<AppendEntries>(a => a.To == cluster[2].Id).Count());
         };
@@ -52,7 +52,7 @@ public sealed class BackOffTests
         Candidates.MakeCandidate(node);
         node.Sync();
         node.Cluster.Drop();
-        node.Hear(node.Peer(3).Votes(8));
+        node.Receive(node.Peer(3).Votes(8));
         node.Sync();
         var refusals = 0;
         for (; other.Core.Log.LastIndex != 11 || other.Core.Log.LastTerm != 8; refusals++)
@@ -70,8 +70,8 @@ public sealed class BackOffTests
     public void A_refusal_contains_the_last_entry_that_both_logs_may_have()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], _ => 8)[1];
-        node.Hear(node.Peer(2).Appends(8, 10, 1, []));
-        var reply = node.Peer(2).Takes<AppendEntriesReply>();
+        node.Receive(node.Peer(2).Appends(8, 10, 1, []));
+        var reply = node.Peer(2).Take<AppendEntriesReply>();
         (reply.IsSuccess, reply.MatchIndex, reply.HintIndex, reply.HintTerm).ShouldBe((false, 10, 3, 1));
     }
 
@@ -79,24 +79,24 @@ public sealed class BackOffTests
     public void A_leader_skips_terms_that_the_follower_cannot_have()
     {
         // Follower e of figure 7: its last term is 4, so it has no entries of terms 5 and 6.
-        var node = LeaderOf(Figure7Leader);
-        node.Hear(node.Peer(2).Refuses(8, 10, 7, 4));
+        var node = CreateLeader(Figure7Leader);
+        node.Receive(node.Peer(2).Refuses(8, 10, 7, 4));
         node.Sync();
-        node.Peer(2).Takes<AppendEntries>().PreviousIndex.ShouldBe(5);
+        node.Peer(2).Take<AppendEntries>().PreviousIndex.ShouldBe(5);
     }
 
     [Fact]
     public void A_refusal_of_an_earlier_probe_is_ignored()
     {
-        var node = LeaderOf(Figure7Leader);
+        var node = CreateLeader(Figure7Leader);
         var peer = node.Peer(2);
-        node.Hear(peer.Refuses(8, 10, 5, 4));
-        peer.Takes<AppendEntries>().PreviousIndex.ShouldBe(5);
-        node.Hear(peer.Refuses(8, 10, 5, 4));
-        peer.Takes().ShouldBeEmpty();
-        node.Hear(peer.Acknowledges(8, 11));
-        node.Hear(peer.Refuses(8, 10, 5, 4));
-        peer.Takes().ShouldBeEmpty();
+        node.Receive(peer.Refuses(8, 10, 5, 4));
+        peer.Take<AppendEntries>().PreviousIndex.ShouldBe(5);
+        node.Receive(peer.Refuses(8, 10, 5, 4));
+        peer.Take().ShouldBeEmpty();
+        node.Receive(peer.Acknowledges(8, 11));
+        node.Receive(peer.Refuses(8, 10, 5, 4));
+        peer.Take().ShouldBeEmpty();
         node.Core.Followers[0].MatchIndex.ShouldBe(11);
         node.Core.Followers[0].IsProbing.ShouldBeFalse();
     }
@@ -104,15 +104,15 @@ public sealed class BackOffTests
     [Fact]
     public void A_late_acknowledgement_never_decreases_the_match_index()
     {
-        var node = LeaderOf(Figure7Leader);
-        node.Hear(node.Peer(2).Acknowledges(8, 11));
-        node.Hear(node.Peer(2).Acknowledges(8, 4));
+        var node = CreateLeader(Figure7Leader);
+        node.Receive(node.Peer(2).Acknowledges(8, 11));
+        node.Receive(node.Peer(2).Acknowledges(8, 4));
         node.Core.Followers[0].MatchIndex.ShouldBe(11);
         node.Core.Followers[0].NextIndex.ShouldBe(12);
     }
 
     /// <summary>A leader of term 8 with this log and its own first entry. It has sent its first probes, for index 10.</summary>
-    private static CoreNode LeaderOf(long[] terms)
+    private static CoreNode CreateLeader(long[] terms)
     {
         var node = CoreCluster.Of(3, n => n == 1 ? terms : [], _ => 7)[1];
         Candidates.MakeLeader(node);

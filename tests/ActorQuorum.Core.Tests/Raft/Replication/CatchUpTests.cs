@@ -25,9 +25,9 @@ public sealed class CatchUpTests
     public void A_backlog_is_sent_at_the_limited_rate()
     {
         var leader = WithBacklog(400);
-        var began = _cluster.Now;
+        var startTime = _cluster.Now;
         _cluster.RunUntil(() => HasAll(3));
-        var seconds = (_cluster.Now - began).TotalSeconds;
+        var seconds = (_cluster.Now - startTime).TotalSeconds;
         seconds.ShouldBeInRange(9, 11, "400 entries at 40 per second");
         foreach (var (at, append) in _sentToLast)
         {
@@ -73,8 +73,8 @@ public sealed class CatchUpTests
         Propose(leader, 400);
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster.Isolate(cluster[5]);
-        cluster.Rejoin(cluster[3]);
-        cluster.Rejoin(cluster[4]);
+        cluster.Reconnect(cluster[3]);
+        cluster.Reconnect(cluster[4]);
         Propose(leader, 1);
         cluster.RunUntil(() => leader.CommitIndex == leader.Core.Log.LastIndex, CoreCluster.Timeout * 4);
     }
@@ -87,9 +87,9 @@ public sealed class CatchUpTests
         _cluster.Settle();
         leader.Change(1, Changes.Learn(4));
         var learner = _cluster.Join();
-        var began = _cluster.Now;
+        var startTime = _cluster.Now;
         _cluster.RunUntil(() => HasAll(4));
-        (_cluster.Now - began).TotalSeconds.ShouldBeGreaterThan(9);
+        (_cluster.Now - startTime).TotalSeconds.ShouldBeGreaterThan(9);
         learner.Core.Membership.Find(learner.Id)!.IsLearner.ShouldBeTrue();
     }
 
@@ -127,12 +127,12 @@ public sealed class CatchUpTests
         Propose(leader, entries);
         _cluster.Run(TimeSpan.FromSeconds(1));
         leader.Turn(new Unreachable(_cluster[3].Id));
-        _cluster.WatchSent = (_, message) =>
+        _cluster.OnSent = (_, message) =>
         {
             if (message is AppendEntries { Entries.IsEmpty: false } append && append.To == _cluster[3].Id)
                 _sentToLast.Add((_cluster.Now, append));
         };
-        _cluster.Rejoin(_cluster[3]);
+        _cluster.Reconnect(_cluster[3]);
         return leader;
     }
 

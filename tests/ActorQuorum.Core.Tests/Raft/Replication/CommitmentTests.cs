@@ -15,11 +15,11 @@ public sealed class CommitmentTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1);
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1, "two replies from one follower count once");
-        node.Hear(node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(3).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
     }
 
@@ -31,8 +31,8 @@ public sealed class CommitmentTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1);
         node.Sync();
-        node.Hear(node.Peer(2).Refuses(1, 2, 2, 1));
-        node.Hear(node.Peer(3).Refuses(1, 2, 2, 1));
+        node.Receive(node.Peer(2).Refuses(1, 2, 2, 1));
+        node.Receive(node.Peer(3).Refuses(1, 2, 2, 1));
         node.CommitIndex.ShouldBe(1);
     }
 
@@ -45,8 +45,8 @@ public sealed class CommitmentTests
         var s1 = cluster[1];
         Candidates.MakeLeader(s1);
         s1.Term.ShouldBe(4);
-        s1.Hear(s1.Peer(2).Acknowledges(4, 2));
-        s1.Hear(s1.Peer(3).Acknowledges(4, 2));
+        s1.Receive(s1.Peer(2).Acknowledges(4, 2));
+        s1.Receive(s1.Peer(3).Acknowledges(4, 2));
         s1.CommitIndex.ShouldBe(0);
 
         // (d): S5 can still be elected and overwrite the entry of term 2.
@@ -63,8 +63,8 @@ public sealed class CommitmentTests
     {
         var s1 = CoreCluster.Of(5, n => n is 1 or 2 or 3 ? [1, 2] : [1], _ => 3)[1];
         Candidates.MakeLeader(s1);
-        s1.Hear(s1.Peer(2).Acknowledges(4, 3));
-        s1.Hear(s1.Peer(3).Acknowledges(4, 3));
+        s1.Receive(s1.Peer(2).Acknowledges(4, 3));
+        s1.Receive(s1.Peer(3).Acknowledges(4, 3));
         s1.CommitIndex.ShouldBe(3);
         s1.Applied.Select(e => e.Term).ShouldBe([1, 2, 4]);
     }
@@ -86,7 +86,7 @@ public sealed class CommitmentTests
     public void A_followers_commit_index_does_not_exceed_the_last_entry_of_the_message()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1, 1], _ => 2)[1];
-        node.Hear(node.Peer(2).Appends(2, 1, 1, [1], commit: 4));
+        node.Receive(node.Peer(2).Appends(2, 1, 1, [1], commit: 4));
         node.CommitIndex.ShouldBe(2);
     }
 
@@ -95,12 +95,12 @@ public sealed class CommitmentTests
     public void A_heartbeat_does_not_commit_entries_that_may_differ_from_the_leaders()
     {
         var node = CoreCluster.Of(3, _ => [1, 2, 2], _ => 3)[1];
-        node.Hear(node.Peer(2).Beats(3, commit: 3));
+        node.Receive(node.Peer(2).Beats(3, commit: 3));
         node.CommitIndex.ShouldBe(0);
-        node.Hear(node.Peer(2).Appends(3, 1, 1, []));
-        node.Hear(node.Peer(2).Beats(3, commit: 3));
+        node.Receive(node.Peer(2).Appends(3, 1, 1, []));
+        node.Receive(node.Peer(2).Beats(3, commit: 3));
         node.CommitIndex.ShouldBe(1);
-        node.Hear(node.Peer(2).Appends(3, 3, 3, [], commit: 3));
+        node.Receive(node.Peer(2).Appends(3, 3, 3, [], commit: 3));
         node.CommitIndex.ShouldBe(1, "a refused message commits nothing");
     }
 
@@ -112,9 +112,9 @@ public sealed class CommitmentTests
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 3)[1];
         Candidates.MakeLeader(node);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(3, 3));
+        node.Receive(node.Peer(2).Acknowledges(3, 3));
         node.CommitIndex.ShouldBe(0);
-        node.Hear(node.Peer(2).Acknowledges(4, 3));
+        node.Receive(node.Peer(2).Acknowledges(4, 3));
         node.CommitIndex.ShouldBe(3);
     }
 
@@ -127,7 +127,7 @@ public sealed class CommitmentTests
         node.Accepted.Count.ShouldBeInRange(2, 50);
         (node.Accepted.Count + node.Refused.Count).ShouldBe(100);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, node.Core.Log.LastIndex));
+        node.Receive(node.Peer(2).Acknowledges(1, node.Core.Log.LastIndex));
         node.CommitIndex.ShouldBe(node.Core.Log.LastIndex);
         var accepted = node.Accepted.Count;
         node.Propose(101);
@@ -138,8 +138,8 @@ public sealed class CommitmentTests
     public void Entries_that_match_the_log_of_a_former_leader_need_not_match_the_next_one()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 3, 1, []));
-        node.Hear(node.Peer(3).Beats(2, commit: 3));
+        node.Receive(node.Peer(2).Appends(1, 3, 1, []));
+        node.Receive(node.Peer(3).Beats(2, commit: 3));
         node.CommitIndex.ShouldBe(0);
     }
 
@@ -150,12 +150,12 @@ public sealed class CommitmentTests
         Candidates.MakeSettledLeader(node);
         node.Propose(1, 2);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 3));
+        node.Receive(node.Peer(2).Acknowledges(1, 3));
         node.CommitIndex.ShouldBe(3);
         node.Cluster.Drop();
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
-        node.Peer(2).Takes<Heartbeat>().CommitIndex.ShouldBe(3);
-        node.Peer(3).Takes<Heartbeat>().CommitIndex.ShouldBe(1);
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
+        node.Peer(2).Take<Heartbeat>().CommitIndex.ShouldBe(3);
+        node.Peer(3).Take<Heartbeat>().CommitIndex.ShouldBe(1);
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class CommitmentTests
         cluster.Deliver(m => m is AppendEntriesReply);
         cluster.Drop();
         cluster[2].CommitIndex.ShouldBe(1);
-        cluster.PassDeadline(cluster[2]);
+        cluster.AdvanceToDeadline(cluster[2]);
         cluster[2].Role.ShouldBe(Role.PreCandidate);
         cluster.Drop();
         cluster.Run(CoreCluster.Timeout * 3);
@@ -205,9 +205,9 @@ public sealed class CommitmentTests
     public void A_commit_index_never_decreases()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 3, 1, [], commit: 3));
-        node.Hear(node.Peer(2).Appends(1, 3, 1, [], commit: 1));
-        node.Hear(node.Peer(2).Beats(1, commit: 1));
+        node.Receive(node.Peer(2).Appends(1, 3, 1, [], commit: 3));
+        node.Receive(node.Peer(2).Appends(1, 3, 1, [], commit: 1));
+        node.Receive(node.Peer(2).Beats(1, commit: 1));
         node.CommitIndex.ShouldBe(3);
     }
 
@@ -215,8 +215,8 @@ public sealed class CommitmentTests
     public void A_committed_entry_that_would_be_truncated_stops_the_node()
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 2, 1, [], commit: 2));
-        Should.Throw<InvariantViolationException>(() => node.Hear(node.Peer(2).Appends(2, 1, 1, [2])))
+        node.Receive(node.Peer(2).Appends(1, 2, 1, [], commit: 2));
+        Should.Throw<InvariantViolationException>(() => node.Receive(node.Peer(2).Appends(2, 1, 1, [2])))
             .Message.ShouldContain("would be truncated");
     }
 }

@@ -10,13 +10,13 @@ public sealed class DurabilityTests
     public void Entries_are_acknowledged_after_they_are_durable()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [1]));
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [1]));
         node.Cluster.Network.ShouldBeEmpty();
-        node.Hear(node.Peer(2).Appends(1, 1, 1, [1]));
+        node.Receive(node.Peer(2).Appends(1, 1, 1, [1]));
         node.WriteOne();
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(1);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(1);
         node.WriteOne();
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(2);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(2);
     }
 
     [Fact]
@@ -24,30 +24,30 @@ public sealed class DurabilityTests
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
         var append = node.Peer(2).Appends(1, 0, 0, [1]);
-        node.Hear(append);
-        node.Hear(append);
-        node.Hear(node.Peer(2).Appends(1, 1, 1, []));
+        node.Receive(append);
+        node.Receive(append);
+        node.Receive(node.Peer(2).Appends(1, 1, 1, []));
         node.Cluster.Network.ShouldBeEmpty();
         node.Sync();
-        node.Peer(2).Takes().Count.ShouldBe(3);
+        node.Peer(2).Take().Count.ShouldBe(3);
     }
 
     [Fact]
     public void Durable_entries_are_acknowledged_immediately()
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 1, 1, [1]));
+        node.Receive(node.Peer(2).Appends(1, 1, 1, [1]));
         node.Disk.ShouldBeEmpty();
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(2);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(2);
     }
 
     [Fact]
     public void A_refusal_is_sent_immediately()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 9, 1, []));
+        node.Receive(node.Peer(2).Appends(1, 9, 1, []));
         node.Disk.ShouldBeEmpty();
-        node.Peer(2).Takes<AppendEntriesReply>().IsSuccess.ShouldBeFalse();
+        node.Peer(2).Take<AppendEntriesReply>().IsSuccess.ShouldBeFalse();
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class DurabilityTests
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeSettledLeader(node);
         node.Propose(1);
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1, "only one follower has the entry, and the leader is still writing");
         node.Sync();
         node.CommitIndex.ShouldBe(2);
@@ -69,8 +69,8 @@ public sealed class DurabilityTests
         Candidates.MakeSettledLeader(node);
         node.Applied.Count.ShouldBe(1);
         node.Propose(1);
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
-        node.Hear(node.Peer(3).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(3).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
         node.Applied.Count.ShouldBe(1);
         node.Sync();
@@ -81,12 +81,12 @@ public sealed class DurabilityTests
     public void A_follower_applies_only_what_is_committed_and_durable()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [1, 1, 1], commit: 2));
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [1, 1, 1], commit: 2));
         node.CommitIndex.ShouldBe(2);
         node.Applied.ShouldBeEmpty();
         node.Sync();
         node.Applied.Select(e => e.Index).ShouldBe([1, 2]);
-        node.Hear(node.Peer(2).Beats(1, commit: 3));
+        node.Receive(node.Peer(2).Beats(1, commit: 3));
         node.Applied.Select(e => e.Index).ShouldBe([1, 2, 3]);
     }
 
@@ -94,13 +94,13 @@ public sealed class DurabilityTests
     public void A_late_disk_completion_from_before_a_truncation_is_ignored()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 1, 1, [1, 1]));
+        node.Receive(node.Peer(2).Appends(1, 1, 1, [1, 1]));
         var late = node.WriteOne();
         node.Cluster.Drop();
-        node.Hear(node.Peer(3).Appends(2, 1, 1, [2, 2]));
+        node.Receive(node.Peer(3).Appends(2, 1, 1, [2, 2]));
         node.Turn(late);
         node.Core.Log.DurableIndex.ShouldBe(1, "the acknowledged entries 2 and 3 were those of term 1");
-        node.Hear(node.Peer(3).Appends(2, 3, 2, [], commit: 3));
+        node.Receive(node.Peer(3).Appends(2, 3, 2, [], commit: 3));
         node.Cluster.Network.ShouldBeEmpty();
         node.Applied.Select(e => e.Term).ShouldBe([1]);
         node.Sync();
@@ -112,8 +112,8 @@ public sealed class DurabilityTests
     public void Each_truncation_increases_the_generation()
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 2, 1, [1]));
-        node.Hear(node.Peer(3).Appends(2, 1, 1, [2]));
+        node.Receive(node.Peer(2).Appends(1, 2, 1, [1]));
+        node.Receive(node.Peer(3).Appends(2, 1, 1, [2]));
         node.Disk.Select(p => p.Generation).ShouldBe([0, 1]);
         node.Disk.Select(p => p.TruncateFrom).ShouldBe([0, 2]);
         node.Disk.Select(p => p.LastIndex).ShouldBe([3, 2]);
@@ -124,7 +124,7 @@ public sealed class DurabilityTests
     public void Entries_that_are_truncated_in_the_same_turn_are_never_written()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 1, 1, [1]), node.Peer(3).Appends(2, 1, 1, [2]));
+        node.Receive(node.Peer(2).Appends(1, 1, 1, [1]), node.Peer(3).Appends(2, 1, 1, [2]));
         var persist = node.Disk.ShouldHaveSingleItem();
         persist.TruncateFrom.ShouldBe(0);
         persist.Entries.Select(e => e.Term).ShouldBe([2]);
@@ -136,8 +136,8 @@ public sealed class DurabilityTests
     public void A_slow_state_machine_gets_a_limited_number_of_entries()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1, 1, 1], _ => 1, o => o with { ApplyWindow = 2 })[1];
-        node.AppliesAtOnce = false;
-        node.Hear(node.Peer(2).Appends(1, 5, 1, [], commit: 5));
+        node.AppliesImmediately = false;
+        node.Receive(node.Peer(2).Appends(1, 5, 1, [], commit: 5));
         node.Applied.Count.ShouldBe(2);
         node.Turn(new Applied(1));
         node.Applied.Count.ShouldBe(3);

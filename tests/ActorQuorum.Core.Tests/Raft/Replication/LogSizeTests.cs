@@ -13,7 +13,7 @@ public sealed class LogSizeTests
     public void Tracked_sizes_match_the_entries_after_random_changes(ulong seed)
     {
         var random = new SplitMix64(seed);
-        var log = new RaftLog([.. Enumerable.Range(6, 5).Select(index => EntryOf(index, random))], new(5, 1, IsReset: false));
+        var log = new RaftLog([.. Enumerable.Range(6, 5).Select(index => CreateEntry(index, random))], new(5, 1, IsReset: false));
         var steps = new int[4];
         for (var step = 0; step < 2000; step++)
         {
@@ -41,7 +41,7 @@ public sealed class LogSizeTests
                 log.Reset(log.LastIndex + random.Below(3), 1);
                 break;
             default:
-                log.Append(EntryOf(log.LastIndex + 1, random));
+                log.Append(CreateEntry(log.LastIndex + 1, random));
                 break;
         }
     }
@@ -53,13 +53,13 @@ public sealed class LogSizeTests
         var after = Between(log.BaseIndex, last, random);
         log.SizeBetween(after, last).ShouldBe(Sum(log, after, last));
         var bound = random.Below(400);
-        var least = log.MinIndexWithin(last, bound);
-        least.ShouldBeInRange(log.BaseIndex, last);
-        Sum(log, least, last).ShouldBeLessThanOrEqualTo(bound);
-        if (least > log.BaseIndex) Sum(log, least - 1, last).ShouldBeGreaterThan(bound, "one more entry must exceed the bound");
+        var min = log.MinIndexWithin(last, bound);
+        min.ShouldBeInRange(log.BaseIndex, last);
+        Sum(log, min, last).ShouldBeLessThanOrEqualTo(bound);
+        if (min > log.BaseIndex) Sum(log, min - 1, last).ShouldBeGreaterThan(bound, "one more entry must exceed the bound");
     }
 
-    private static long Between(long least, long most, SplitMix64 random) => least + random.Below(most - least + 1);
+    private static long Between(long min, long max, SplitMix64 random) => min + random.Below(max - min + 1);
 
     private static long Sum(RaftLog log, long after, long last)
     {
@@ -68,5 +68,5 @@ public sealed class LogSizeTests
         return sum;
     }
 
-    private static Entry EntryOf(long index, SplitMix64 random) => new(index, 1, EntryKind.Command, new byte[random.Below(50)]);
+    private static Entry CreateEntry(long index, SplitMix64 random) => new(index, 1, EntryKind.Command, new byte[random.Below(50)]);
 }

@@ -11,7 +11,7 @@ public sealed class PipelineTests
     {
         var node = SettledLeader();
         node.Propose(1, 2, 3, 4, 5);
-        foreach (var number in new[] { 2, 3 }) node.Peer(number).Takes<AppendEntries>().Entries.Length.ShouldBe(5);
+        foreach (var number in new[] { 2, 3 }) node.Peer(number).Take<AppendEntries>().Entries.Length.ShouldBe(5);
         node.Disk.ShouldHaveSingleItem().Entries.Length.ShouldBe(5);
     }
 
@@ -21,7 +21,7 @@ public sealed class PipelineTests
         var node = SettledLeader();
         node.Propose(1);
         node.Disk.Count.ShouldBe(1);
-        node.Peer(2).Takes<AppendEntries>().Entries.ShouldHaveSingleItem().Index.ShouldBe(2);
+        node.Peer(2).Take<AppendEntries>().Entries.ShouldHaveSingleItem().Index.ShouldBe(2);
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class PipelineTests
     {
         var node = SettledLeader();
         for (var id = 1; id <= 3; id++) node.Propose(id);
-        var appends = node.Peer(2).Takes().Cast<AppendEntries>().ToList();
+        var appends = node.Peer(2).Take().Cast<AppendEntries>().ToList();
         appends.Select(a => a.PreviousIndex).ShouldBe([1, 2, 3]);
         appends.ShouldAllBe(a => a.Entries.Length == 1);
     }
@@ -39,24 +39,24 @@ public sealed class PipelineTests
     {
         var node = SettledLeader(o => o with { AppendWindow = 3 });
         for (var id = 1; id <= 10; id++) node.Propose(id);
-        node.Peer(2).Takes().Count.ShouldBe(3);
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
-        var append = node.Peer(2).Takes<AppendEntries>();
+        node.Peer(2).Take().Count.ShouldBe(3);
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
+        var append = node.Peer(2).Take<AppendEntries>();
         append.PreviousIndex.ShouldBe(4);
         append.Entries.Length.ShouldBe(7, "all waiting entries are sent in one batch");
         node.Propose(11);
-        node.Peer(2).Takes().ShouldBeEmpty();
+        node.Peer(2).Take().ShouldBeEmpty();
     }
 
     [Fact]
     public void A_batch_is_limited_in_size_but_has_at_least_one_entry()
     {
-        var size = Logs.EntryOf(1, 1).SizeBytes;
+        var size = Logs.CreateEntry(1, 1).SizeBytes;
         var node = SettledLeader(o => o with { AppendSizeBytes = size * 2 });
         node.Propose(1, 2, 3, 4, 5);
-        node.Peer(2).Takes().Cast<AppendEntries>().Select(a => a.Entries.Length).ShouldBe([2, 2, 1]);
+        node.Peer(2).Take().Cast<AppendEntries>().Select(a => a.Entries.Length).ShouldBe([2, 2, 1]);
         node.Turn(new Propose(6, new byte[size * 9]));
-        node.Peer(2).Takes<AppendEntries>().Entries.ShouldHaveSingleItem().Payload.Length.ShouldBe(size * 9);
+        node.Peer(2).Take<AppendEntries>().Entries.ShouldHaveSingleItem().Payload.Length.ShouldBe(size * 9);
     }
 
     [Fact]
@@ -66,9 +66,9 @@ public sealed class PipelineTests
         Candidates.MakeLeader(node);
         node.Propose(1);
         node.Propose(2);
-        node.Peer(2).Takes().ShouldBeEmpty();
-        node.Hear(node.Peer(2).Acknowledges(1, 1));
-        node.Peer(2).Takes<AppendEntries>().Entries.Length.ShouldBe(2, "the entries since the first message");
+        node.Peer(2).Take().ShouldBeEmpty();
+        node.Receive(node.Peer(2).Acknowledges(1, 1));
+        node.Peer(2).Take<AppendEntries>().Entries.Length.ShouldBe(2, "the entries since the first message");
     }
 
     [Fact]
@@ -116,8 +116,8 @@ public sealed class PipelineTests
     {
         var node = CoreCluster.Of(3)[1];
         Candidates.MakeLeader(node);
-        node.Hear(node.Peer(2).Confirms(1, 0));
-        node.Peer(2).Takes<AppendEntries>().PreviousIndex.ShouldBe(0);
+        node.Receive(node.Peer(2).Confirms(1, 0));
+        node.Peer(2).Take<AppendEntries>().PreviousIndex.ShouldBe(0);
     }
 
     [Fact]
@@ -125,18 +125,18 @@ public sealed class PipelineTests
     {
         var node = SettledLeader();
         node.Propose(1, 2, 3);
-        node.Peer(2).Takes();
-        var again = new List<AppendEntries>();
+        node.Peer(2).Take();
+        var probes = new List<AppendEntries>();
         for (var beat = 0; beat < 20; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(2).Confirms(1, beat));
-            node.Hear(node.Peer(3).Confirms(1, beat));
-            again.AddRange(node.Peer(2).Takes().OfType<AppendEntries>());
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(2).Confirms(1, beat));
+            node.Receive(node.Peer(3).Confirms(1, beat));
+            probes.AddRange(node.Peer(2).Take().OfType<AppendEntries>());
         }
 
-        again.ShouldAllBe(a => a.Entries.IsEmpty && a.PreviousIndex == 4);
-        again.Count.ShouldBeInRange(1, 4);
+        probes.ShouldAllBe(a => a.Entries.IsEmpty && a.PreviousIndex == 4);
+        probes.Count.ShouldBeInRange(1, 4);
     }
 
     [Fact]
@@ -145,12 +145,12 @@ public sealed class PipelineTests
         var node = SettledLeader();
         node.Propose(1);
         node.Propose(2);
-        node.Peer(2).Takes();
+        node.Peer(2).Take();
         node.Turn(new Unreachable(CoreCluster.Id(2)));
         node.Propose(3);
-        node.Peer(2).Takes().ShouldBeEmpty();
-        node.Hear(node.Peer(2).Confirms(1, 1));
-        var append = node.Peer(2).Takes<AppendEntries>();
+        node.Peer(2).Take().ShouldBeEmpty();
+        node.Receive(node.Peer(2).Confirms(1, 1));
+        var append = node.Peer(2).Take<AppendEntries>();
         append.PreviousIndex.ShouldBe(1);
         append.Entries.Length.ShouldBe(3);
     }
@@ -162,14 +162,14 @@ public sealed class PipelineTests
         Candidates.MakeSettledLeader(node);
         for (var beat = 0; beat < 10; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(3).Confirms(1, beat));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(3).Confirms(1, beat));
         }
 
-        node.Peer(2).Takes();
+        node.Peer(2).Take();
         node.Turn(new Unreachable(CoreCluster.Id(2)));
         node.Propose(1);
-        node.Peer(2).Takes().ShouldBeEmpty();
+        node.Peer(2).Take().ShouldBeEmpty();
     }
 
     [Fact]

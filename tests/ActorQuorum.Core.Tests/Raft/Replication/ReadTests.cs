@@ -12,12 +12,12 @@ public sealed class ReadTests
     {
         var node = SettledLeader(5);
         node.Read(1);
-        var round = node.Peer(2).Takes<Heartbeat>().Round;
+        var round = node.Peer(2).Take<Heartbeat>().Round;
         node.Reads.ShouldBeEmpty();
-        node.Hear(node.Peer(2).Confirms(1, round));
-        node.Hear(node.Peer(2).Confirms(1, round));
+        node.Receive(node.Peer(2).Confirms(1, round));
+        node.Receive(node.Peer(2).Confirms(1, round));
         node.Reads.ShouldBeEmpty("two replies from one follower count once");
-        node.Hear(node.Peer(3).Confirms(1, round));
+        node.Receive(node.Peer(3).Confirms(1, round));
         var ready = node.Reads.ShouldHaveSingleItem();
         ready.Index.ShouldBe(1);
         ready.RequestIds.ShouldBe([1]);
@@ -27,12 +27,12 @@ public sealed class ReadTests
     public void An_earlier_round_does_not_confirm_a_read()
     {
         var node = SettledLeader(3);
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
-        var before = node.Peer(2).Takes<Heartbeat>().Round;
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
+        var before = node.Peer(2).Take<Heartbeat>().Round;
         node.Read(1);
-        node.Hear(node.Peer(2).Confirms(1, before));
+        node.Receive(node.Peer(2).Confirms(1, before));
         node.Reads.ShouldBeEmpty();
-        node.Hear(node.Peer(2).Confirms(1, before + 1));
+        node.Receive(node.Peer(2).Confirms(1, before + 1));
         node.Reads.Count.ShouldBe(1);
     }
 
@@ -42,8 +42,8 @@ public sealed class ReadTests
         var node = SettledLeader(3);
         node.Read(1);
         node.Cluster.Drop();
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
-        node.Hear(node.Peer(2).Confirms(1, node.Peer(2).Takes<Heartbeat>().Round));
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
+        node.Receive(node.Peer(2).Confirms(1, node.Peer(2).Take<Heartbeat>().Round));
         node.Reads.Count.ShouldBe(1);
     }
 
@@ -51,17 +51,17 @@ public sealed class ReadTests
     public void Reads_wait_until_the_new_leader_has_committed_an_entry()
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 2, 1, [], commit: 1));
+        node.Receive(node.Peer(2).Appends(1, 2, 1, [], commit: 1));
         Candidates.MakeLeader(node);
         node.Read(1);
         node.Cluster.Sent<Heartbeat>().ShouldBeEmpty();
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
-        node.Hear(node.Peer(2).Confirms(2, node.Peer(2).Takes<Heartbeat>().Round));
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
+        node.Receive(node.Peer(2).Confirms(2, node.Peer(2).Take<Heartbeat>().Round));
         node.Reads.ShouldBeEmpty();
-        node.Hear(node.Peer(2).Acknowledges(2, 3));
+        node.Receive(node.Peer(2).Acknowledges(2, 3));
         node.CommitIndex.ShouldBe(3);
         node.Reads.ShouldBeEmpty("the read still needs a new heartbeat round");
-        node.Hear(node.Peer(2).Confirms(2, node.Cluster.Sent<Heartbeat>().Max(h => h.Round)));
+        node.Receive(node.Peer(2).Confirms(2, node.Cluster.Sent<Heartbeat>().Max(h => h.Round)));
         node.Reads.ShouldHaveSingleItem().Index.ShouldBe(3);
     }
 
@@ -72,9 +72,9 @@ public sealed class ReadTests
         node.Read(1);
         node.Propose(5);
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 2));
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(2);
-        node.Hear(node.Peer(2).Confirms(1, 1));
+        node.Receive(node.Peer(2).Confirms(1, 1));
         node.Reads.ShouldHaveSingleItem().Index.ShouldBe(1);
     }
 
@@ -82,26 +82,26 @@ public sealed class ReadTests
     public void Reads_that_are_not_urgent_use_the_regular_heartbeats()
     {
         var node = SettledLeader(3);
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
         node.Cluster.Drop();
         node.Turn(new Read(1) { CanWait = true });
-        var first = node.Peer(2).Takes<Heartbeat>().Round;
-        node.Hear(node.Peer(2).Confirms(1, first));
+        var first = node.Peer(2).Take<Heartbeat>().Round;
+        node.Receive(node.Peer(2).Confirms(1, first));
         node.Reads.ShouldHaveSingleItem().RequestIds.ShouldBe([1], "the first read does not wait");
         node.Cluster.Drop();
 
         node.Turn(new Read(2) { CanWait = true });
         node.Turn(new Read(3) { CanWait = true });
         node.Cluster.Sent<Heartbeat>().ShouldBeEmpty();
-        node.Cluster.Pass(CoreCluster.Heartbeat, node);
+        node.Cluster.Advance(CoreCluster.Heartbeat, node);
         node.Cluster.Sent<Heartbeat>().Select(heartbeat => heartbeat.Round).Distinct().ShouldBe([first + 1]);
-        node.Hear(node.Peer(2).Confirms(1, first + 1));
+        node.Receive(node.Peer(2).Confirms(1, first + 1));
         node.Reads.Count.ShouldBe(2);
         node.Reads[1].RequestIds.ShouldBe([2, 3]);
 
         node.Turn(new Read(4) { CanWait = true });
         node.Read(5);
-        node.Hear(node.Peer(2).Confirms(1, first + 2));
+        node.Receive(node.Peer(2).Confirms(1, first + 2));
         node.Reads[2].RequestIds.ShouldBe([4, 5], "the round of an urgent read confirms the others too");
     }
 
@@ -122,13 +122,13 @@ public sealed class ReadTests
         node.Read(1, 2, 3);
         node.Read(4);
         node.Read(5);
-        node.Peer(2).Takes().ShouldHaveSingleItem().ShouldBeOfType<Heartbeat>().Round.ShouldBe(1);
-        node.Hear(node.Peer(2).Confirms(1, 1));
+        node.Peer(2).Take().ShouldHaveSingleItem().ShouldBeOfType<Heartbeat>().Round.ShouldBe(1);
+        node.Receive(node.Peer(2).Confirms(1, 1));
         node.Reads.ShouldHaveSingleItem().RequestIds.ShouldBe([1, 2, 3]);
-        node.Peer(2).Takes<Heartbeat>().Round.ShouldBe(2);
-        node.Hear(node.Peer(3).Confirms(1, 1));
+        node.Peer(2).Take<Heartbeat>().Round.ShouldBe(2);
+        node.Receive(node.Peer(3).Confirms(1, 1));
         node.Reads.Count.ShouldBe(1);
-        node.Hear(node.Peer(3).Confirms(1, 2));
+        node.Receive(node.Peer(3).Confirms(1, 2));
         node.Reads[1].RequestIds.ShouldBe([4, 5]);
     }
 
@@ -138,8 +138,8 @@ public sealed class ReadTests
         var node = SettledLeader(3);
         node.Read(1);
         node.Read(2);
-        node.Hear(node.Peer(3).Beats(2));
-        node.Hear(node.Peer(2).Confirms(1, 1));
+        node.Receive(node.Peer(3).Beats(2));
+        node.Receive(node.Peer(2).Confirms(1, 1));
         node.Reads.ShouldBeEmpty();
         node.Refused.ShouldBe([2, 1], ignoreOrder: true);
     }
@@ -152,7 +152,7 @@ public sealed class ReadTests
         cluster.Isolate(old);
         cluster.RunUntil(() => cluster.Nodes.Any(n => n != old && n.Role == Role.Leader));
         old.Read(1);
-        cluster.Rejoin(old);
+        cluster.Reconnect(old);
         cluster.Run(TimeSpan.FromSeconds(1));
         old.Reads.ShouldBeEmpty();
         old.Refused.ShouldBe([1]);
@@ -163,10 +163,10 @@ public sealed class ReadTests
     {
         var node = SettledLeader(3);
         node.Read(1);
-        node.Hear(node.Peer(2).Confirms(1, 1, canVote: false));
-        node.Hear((node.Peer(3) with { Incarnation = 1 }).Confirms(1, 1));
-        node.Hear((node.Peer(3) with { Incarnation = 3001 }).Confirms(1, 1));
-        node.Hear(node.Peer(2).Confirms(0, 1));
+        node.Receive(node.Peer(2).Confirms(1, 1, canVote: false));
+        node.Receive((node.Peer(3) with { Incarnation = 1 }).Confirms(1, 1));
+        node.Receive((node.Peer(3) with { Incarnation = 3001 }).Confirms(1, 1));
+        node.Receive(node.Peer(2).Confirms(0, 1));
         node.Reads.ShouldBeEmpty();
     }
 

@@ -10,23 +10,23 @@ public sealed class ReplicationTests
     public void Entries_after_a_matching_one_are_appended()
     {
         var node = CoreCluster.Of(3, _ => [1, 1])[1];
-        node.Hear(node.Peer(2).Appends(1, 2, 1, [1, 1]));
+        node.Receive(node.Peer(2).Appends(1, 2, 1, [1, 1]));
         node.Sync();
         node.LogTerms.ShouldBe([1, 1, 1, 1]);
-        node.Peer(2).Takes<AppendEntriesReply>().ShouldBe(
-            new AppendEntriesReply(0, node.Id, CoreCluster.Id(2), 1, CoreCluster.IncarnationOf(1), true, 4, 0, 0, true));
+        node.Peer(2).Take<AppendEntriesReply>().ShouldBe(
+            new AppendEntriesReply(0, node.Id, CoreCluster.Id(2), 1, CoreCluster.GetIncarnation(1), true, 4, 0, 0, true));
     }
 
     [Theory]
     [InlineData(3, 1, "a gap")]
     [InlineData(2, 2, "another term at the previous index")]
-    public void Entries_after_a_missing_one_are_refused(long previousIndex, long previousTerm, string case_)
+    public void Entries_after_a_missing_one_are_refused(long previousIndex, long previousTerm, string scenario)
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 2)[1];
-        node.Hear(node.Peer(2).Appends(2, previousIndex, previousTerm, [2]));
-        node.LogTerms.ShouldBe([1, 1], case_);
+        node.Receive(node.Peer(2).Appends(2, previousIndex, previousTerm, [2]));
+        node.LogTerms.ShouldBe([1, 1], scenario);
         node.Disk.ShouldBeEmpty();
-        var reply = node.Peer(2).Takes<AppendEntriesReply>();
+        var reply = node.Peer(2).Take<AppendEntriesReply>();
         reply.IsSuccess.ShouldBeFalse();
         reply.MatchIndex.ShouldBe(previousIndex);
         reply.HintIndex.ShouldBe(2);
@@ -37,7 +37,7 @@ public sealed class ReplicationTests
     public void A_conflicting_entry_is_removed_with_all_later_ones()
     {
         var node = CoreCluster.Of(3, _ => [1, 2, 2, 2])[1];
-        node.Hear(node.Peer(2).Appends(3, 1, 1, [3]));
+        node.Receive(node.Peer(2).Appends(3, 1, 1, [3]));
         node.LogTerms.ShouldBe([1, 3]);
         node.Sync();
         node.Entries.Select(e => e.Term).ShouldBe([1, 3]);
@@ -47,7 +47,7 @@ public sealed class ReplicationTests
     public void Existing_entries_are_kept()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1, 1])[1];
-        node.Hear(node.Peer(2).Appends(1, 1, 1, [1]));
+        node.Receive(node.Peer(2).Appends(1, 1, 1, [1]));
         node.LogTerms.ShouldBe([1, 1, 1, 1], "a late AppendEntries does not shorten the log");
         node.Disk.ShouldBeEmpty();
     }
@@ -56,10 +56,10 @@ public sealed class ReplicationTests
     public void An_empty_append_truncates_nothing_and_verifies_only_its_previous_entry()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1])[1];
-        node.Hear(node.Peer(2).Appends(2, 1, 1, [], commit: 3));
+        node.Receive(node.Peer(2).Appends(2, 1, 1, [], commit: 3));
         node.Sync();
         node.LogTerms.ShouldBe([1, 1, 1]);
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(1);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(1);
         node.CommitIndex.ShouldBe(1);
     }
 
@@ -69,15 +69,15 @@ public sealed class ReplicationTests
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
         var first = node.Peer(2).Appends(1, 0, 0, [1, 1], commit: 1);
         var second = node.Peer(2).Appends(1, 2, 1, [1, 1], commit: 3);
-        foreach (var word in new[] { second, first, first, second, second, first })
+        foreach (var message in new[] { second, first, first, second, second, first })
         {
-            node.Hear(word);
+            node.Receive(message);
             node.Sync();
         }
 
         node.LogTerms.ShouldBe([1, 1, 1, 1]);
         node.CommitIndex.ShouldBe(3);
-        var replies = node.Peer(2).Takes().OfType<AppendEntriesReply>().ToList();
+        var replies = node.Peer(2).Take().OfType<AppendEntriesReply>().ToList();
         replies[0].IsSuccess.ShouldBeFalse();
         replies.Skip(1).Select(r => r.MatchIndex).ShouldBe([2, 2, 4, 4, 4]);
     }
@@ -86,9 +86,9 @@ public sealed class ReplicationTests
     public void An_append_from_a_deposed_leader_is_refused()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 3)[1];
-        node.Hear(node.Peer(2).Appends(2, 1, 1, [2]));
+        node.Receive(node.Peer(2).Appends(2, 1, 1, [2]));
         node.LogTerms.ShouldBe([1]);
-        var reply = node.Peer(2).Takes<AppendEntriesReply>();
+        var reply = node.Peer(2).Take<AppendEntriesReply>();
         reply.IsSuccess.ShouldBeFalse();
         reply.Term.ShouldBe(3);
     }
@@ -97,23 +97,23 @@ public sealed class ReplicationTests
     public void All_appends_of_a_turn_are_acknowledged_once()
     {
         var node = CoreCluster.Of(3, _ => [], _ => 1)[1];
-        node.Hear(node.Peer(2).Appends(1, 0, 0, [1]), node.Peer(2).Appends(1, 1, 1, [1]), node.Peer(2).Appends(1, 2, 1, [1]));
+        node.Receive(node.Peer(2).Appends(1, 0, 0, [1]), node.Peer(2).Appends(1, 1, 1, [1]), node.Peer(2).Appends(1, 2, 1, [1]));
         node.Disk.Count.ShouldBe(1);
         node.Sync();
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(3);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(3);
     }
 
     [Fact]
     public void Two_truncations_in_one_turn_are_written_as_one()
     {
         var node = CoreCluster.Of(3, _ => [1, 2, 2, 2])[1];
-        node.Hear(node.Peer(2).Appends(3, 3, 2, [3]), node.Peer(3).Appends(4, 1, 1, [4, 4]));
+        node.Receive(node.Peer(2).Appends(3, 3, 2, [3]), node.Peer(3).Appends(4, 1, 1, [4, 4]));
         node.LogTerms.ShouldBe([1, 4, 4]);
         var persist = node.Disk.ShouldHaveSingleItem();
         persist.TruncateFrom.ShouldBe(2);
         persist.Entries.Select(e => e.Term).ShouldBe([4, 4]);
         node.Sync();
-        node.Peer(2).Takes().OfType<AppendEntriesReply>()
+        node.Peer(2).Take().OfType<AppendEntriesReply>()
             .ShouldNotContain(r => r.IsSuccess, "the former leader's entries were truncated");
     }
 

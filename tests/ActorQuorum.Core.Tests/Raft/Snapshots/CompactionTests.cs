@@ -8,20 +8,20 @@ namespace ActorQuorum.Core.Tests.Raft.Snapshots;
 [Trait("Row", "RP-8")]
 public sealed class CompactionTests
 {
-    private static readonly int s_entryBytes = Logs.EntryOf(1, 1).SizeBytes;
+    private static readonly int s_entryBytes = Logs.CreateEntry(1, 1).SizeBytes;
 
     [Fact]
     public void During_a_transfer_no_second_snapshot_is_sent_and_later_entries_are_kept()
     {
         var node = LeaderOfSlowFollower();
         Write(node, 200, 201, 202);
-        node.Hear(node.Peer(3).Refuses(1, 9, 0, 0), node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(3).Refuses(1, 9, 0, 0), node.Peer(3).Confirms(1, 0));
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(6, "the last entry of the transferred snapshot");
         node.Cluster.Transfers.ShouldBeEmpty();
         node.Cluster.Drop();
         Install(node, 6);
-        node.Peer(3).Takes<AppendEntries>().PreviousIndex.ShouldBe(6);
+        node.Peer(3).Take<AppendEntries>().PreviousIndex.ShouldBe(6);
     }
 
     [Fact]
@@ -84,11 +84,11 @@ public sealed class CompactionTests
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(6, "the follower gets them next");
         Beat(node, CoreCluster.Timeout);
-        node.Hear(node.Peer(3).Acknowledges(1, 7));
+        node.Receive(node.Peer(3).Acknowledges(1, 7));
         Write(node, 202);
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(7, "the follower does not need acknowledged entries");
-        node.Hear(node.Peer(3).Acknowledges(1, 9));
+        node.Receive(node.Peer(3).Acknowledges(1, 9));
         Write(node, 203);
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(10, "it had caught up, so no entries are kept for it");
@@ -103,8 +103,8 @@ public sealed class CompactionTests
         Install(node, 6);
         for (var beat = 0; beat < 10; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(2).Confirms(1, 0));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(2).Confirms(1, 0));
         }
 
         node.TakeSnapshot();
@@ -119,10 +119,10 @@ public sealed class CompactionTests
         Install(node, 6);
         Write(node, 200);
         node.TakeSnapshot();
-        node.Hear(node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(3).Confirms(1, 0));
         node.Turn(new Unreachable(CoreCluster.Id(3)));
-        node.Hear(node.Peer(3).Confirms(1, 0));
-        node.Hear(node.Peer(3).Refuses(1, 7, 6, 1));
+        node.Receive(node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(3).Refuses(1, 7, 6, 1));
         node.Cluster.Transfers.ShouldHaveSingleItem();
         SlowFollower(node).OutgrewRetention.ShouldBeFalse();
     }
@@ -133,7 +133,7 @@ public sealed class CompactionTests
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         Beat(node, CoreCluster.Timeout * 2);
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Cluster.Transfers.ShouldHaveSingleItem();
         SlowFollower(node).OutgrewRetention.ShouldBeFalse();
     }

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
-using static ActorQuorum.Core.Tests.Harness.Compacted;
+using static ActorQuorum.Core.Tests.Harness.CompactedClusters;
 using static ActorQuorum.Core.Tests.Harness.SlowFollowers;
 
 namespace ActorQuorum.Core.Tests.Raft.Snapshots;
@@ -16,7 +16,7 @@ public sealed class SnapshotSendingTests
     {
         var leader = Leader(trailing: 3, isolated: 3, behind: 2);
         var cluster = leader.Cluster;
-        cluster.Rejoin(cluster[3]);
+        cluster.Reconnect(cluster[3]);
         cluster.Run(TimeSpan.FromSeconds(1));
         cluster[3].CommitIndex.ShouldBe(leader.CommitIndex);
         cluster[3].Snapshot.Index.ShouldBe(0);
@@ -28,11 +28,11 @@ public sealed class SnapshotSendingTests
         var leader = Leader(trailing: 3, isolated: 3);
         var (cluster, behind) = (leader.Cluster, leader.Cluster[3]);
         leader.Propose(100, 101);
-        cluster.Rejoin(behind);
-        cluster.Pass(CoreCluster.Heartbeat * 2, leader);
+        cluster.Reconnect(behind);
+        cluster.Advance(CoreCluster.Heartbeat * 2, leader);
         for (var beat = 0; beat < 10; beat++)
         {
-            cluster.Pass(CoreCluster.Heartbeat, leader);
+            cluster.Advance(CoreCluster.Heartbeat, leader);
             foreach (var node in cluster.Nodes) node.Sync();
             cluster.Deliver();
         }
@@ -55,9 +55,9 @@ public sealed class SnapshotSendingTests
     {
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
-        node.Hear(node.Peer(3).Confirms(1, 0));
+        node.Receive(node.Peer(3).Confirms(1, 0));
         node.Cluster.Transfers.ShouldBeEmpty();
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Cluster.Transfers.ShouldBeEmpty("the leader waits before it retries");
         Beat(node, CoreCluster.Timeout + CoreCluster.Heartbeat);
         node.Cluster.Transfers.ShouldHaveSingleItem();
@@ -68,12 +68,12 @@ public sealed class SnapshotSendingTests
     {
         var node = LeaderOfSlowFollower();
         int[] expected = [1, 2, 4, 8, 16, 16];
-        foreach (var timeouts in expected) TimeoutsUntilTheNext(node).ShouldBe(timeouts);
+        foreach (var timeouts in expected) CountTimeoutsUntilRetry(node).ShouldBe(timeouts);
         node.Turn(new SnapshotSent(CoreCluster.Id(3), new(6, 1, Membership.Empty, [])));
         Beat(node, CoreCluster.Timeout * 11);
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Cluster.Transfers.Clear();
-        TimeoutsUntilTheNext(node).ShouldBe(1);
+        CountTimeoutsUntilRetry(node).ShouldBe(1);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class SnapshotSendingTests
         Beat(node, CoreCluster.Timeout + CoreCluster.Heartbeat);
         node.Cluster.Sent<AppendEntries>(a => a.To == CoreCluster.Id(3)).First()
             .PreviousIndex.ShouldBe(6, "the leader first probes for the snapshot's last entry");
-        node.Hear(node.Peer(3).Acknowledges(1, 6));
+        node.Receive(node.Peer(3).Acknowledges(1, 6));
         Beat(node, CoreCluster.Timeout * 2);
         node.Cluster.Transfers.ShouldBeEmpty();
     }
@@ -93,17 +93,17 @@ public sealed class SnapshotSendingTests
     public void An_up_to_date_follower_gets_no_snapshot_after_a_lost_connection()
     {
         var node = CoreCluster.From(3, _ => new(
-            new HardState(1, MemberId.None, true, CoreCluster.View(3)), [Logs.EntryOf(7, 1)])
+            new HardState(1, MemberId.None, true, CoreCluster.View(3)), [Logs.CreateEntry(7, 1)])
         {
             Base = new(6, 1, false), Snapshot = new(6, 1, new(CoreCluster.View(3)), CoreCluster.View(3)),
         })[1];
         Candidates.MakeLeader(node);
         node.Turn(new Unreachable(CoreCluster.Id(3)));
-        node.Hear(node.Peer(3).Confirms(node.Term, 0));
-        node.Hear(node.Peer(3).Confirms(node.Term, 0));
+        node.Receive(node.Peer(3).Confirms(node.Term, 0));
+        node.Receive(node.Peer(3).Confirms(node.Term, 0));
         node.Cluster.Transfers.ShouldBeEmpty();
-        node.Peer(3).Takes().OfType<AppendEntries>().First().PreviousIndex.ShouldBe(7);
-        node.Hear(node.Peer(3).Refuses(node.Term, 7, 2, 1));
+        node.Peer(3).Take().OfType<AppendEntries>().First().PreviousIndex.ShouldBe(7);
+        node.Receive(node.Peer(3).Refuses(node.Term, 7, 2, 1));
         node.Cluster.Transfers.ShouldHaveSingleItem("now it is known to be far behind");
     }
 
@@ -114,8 +114,8 @@ public sealed class SnapshotSendingTests
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         for (var beat = 0; beat < 20; beat++)
         {
-            node.Cluster.Pass(CoreCluster.Heartbeat, node);
-            node.Hear(node.Peer(2).Confirms(1, 0));
+            node.Cluster.Advance(CoreCluster.Heartbeat, node);
+            node.Receive(node.Peer(2).Confirms(1, 0));
         }
 
         node.Role.ShouldBe(Role.Leader);
@@ -128,10 +128,10 @@ public sealed class SnapshotSendingTests
         var node = LeaderOfSlowFollower();
         node.Turn(new SnapshotSent(CoreCluster.Id(3), new(6, 1, Membership.Empty, [])));
         Beat(node, CoreCluster.Timeout * 11);
-        var asked = node.Cluster.Sent<AppendEntries>(a => a.To == CoreCluster.Id(3)).First();
-        asked.PreviousIndex.ShouldBe(6);
-        asked.Entries.ShouldBeEmpty("it may still be installing the snapshot");
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        var probe = node.Cluster.Sent<AppendEntries>(a => a.To == CoreCluster.Id(3)).First();
+        probe.PreviousIndex.ShouldBe(6);
+        probe.Entries.ShouldBeEmpty("it may still be installing the snapshot");
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Cluster.Transfers.ShouldHaveSingleItem("it restarted without the snapshot");
     }
 
@@ -153,25 +153,25 @@ public sealed class SnapshotSendingTests
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         node.Change(7, Changes.Detach(3));
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 7));
+        node.Receive(node.Peer(2).Acknowledges(1, 7));
         node.Sync();
-        node.Hear(node.Peer(2).Acknowledges(1, 8));
+        node.Receive(node.Peer(2).Acknowledges(1, 8));
         Beat(node, CoreCluster.Timeout * 9);
         node.Core.Followers.Select(follower => follower.Id).ShouldContain(CoreCluster.Id(3), "it has yet to learn that it was detached");
         node.Cluster.Now += CoreCluster.Timeout;
-        node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+        node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Core.Followers.Select(follower => follower.Id).ShouldNotContain(CoreCluster.Id(3));
         node.Cluster.Transfers.ShouldBeEmpty();
     }
 
     /// <summary>Fails the current transfer, and returns the number of election timeouts until the next one.</summary>
-    private static int TimeoutsUntilTheNext(CoreNode node)
+    private static int CountTimeoutsUntilRetry(CoreNode node)
     {
         node.Turn(new SnapshotFailed(CoreCluster.Id(3)));
         var timeouts = 0;
         for (; node.Cluster.Transfers.Count == 0; timeouts++)
         {
-            node.Hear(node.Peer(3).Refuses(1, 6, 1, 1));
+            node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
             Beat(node, CoreCluster.Timeout);
         }
 

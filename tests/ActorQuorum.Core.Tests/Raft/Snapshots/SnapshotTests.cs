@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
 using static ActorQuorum.Core.Tests.Harness.Changes;
-using static ActorQuorum.Core.Tests.Harness.Compacted;
+using static ActorQuorum.Core.Tests.Harness.CompactedClusters;
 
 namespace ActorQuorum.Core.Tests.Raft.Snapshots;
 
@@ -30,7 +30,7 @@ public sealed class SnapshotTests
         var node = Follower();
         node.Turn(Arrived(node, 3, 1));
         node.Installing.ShouldBeNull();
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(6, "up to the last entry that both logs have");
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(6, "up to the last entry that both logs have");
         node.Core.Log.LastIndex.ShouldBe(6);
     }
 
@@ -42,7 +42,7 @@ public sealed class SnapshotTests
         node.Installing.ShouldBeNull();
         node.CommitIndex.ShouldBe(6);
         node.Core.Log.BaseIndex.ShouldBe(0);
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(6);
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(6);
     }
 
     [Fact]
@@ -58,12 +58,12 @@ public sealed class SnapshotTests
     public void During_an_installation_no_entries_are_accepted_and_no_election_starts()
     {
         var node = Follower();
-        Arrive(node, 9, 1);
-        node.Hear(node.Peer(2).Appends(1, 5, 1, [1], commit: 6), node.Peer(2).Beats(1, commit: 6));
+        ReceiveSnapshot(node, 9, 1);
+        node.Receive(node.Peer(2).Appends(1, 5, 1, [1], commit: 6), node.Peer(2).Beats(1, commit: 6));
         node.Cluster.Sent<AppendEntriesReply>().ShouldBeEmpty();
         node.Applied.Count.ShouldBe(5);
         node.Turn(Arrived(node, 12, 1));
-        node.Cluster.Pass(TimeSpan.FromSeconds(2), node);
+        node.Cluster.Advance(TimeSpan.FromSeconds(2), node);
         node.Role.ShouldBe(Role.Follower);
         node.Install();
         node.Snapshot.Index.ShouldBe(9, "only one snapshot is installed at a time");
@@ -73,17 +73,17 @@ public sealed class SnapshotTests
     public void An_installed_snapshot_replaces_a_log_that_conflicts_with_it_and_is_acknowledged()
     {
         var node = Follower();
-        Arrive(node, 9, 1);
+        ReceiveSnapshot(node, 9, 1);
         node.Cluster.Drop();
         node.Install();
         node.Core.Log.BaseIndex.ShouldBe(9);
         node.Core.Log.LastIndex.ShouldBe(9);
         node.CommitIndex.ShouldBe(9);
         node.Core.AppliedIndex.ShouldBe(9);
-        var acknowledged = node.Peer(2).Takes<AppendEntriesReply>();
+        var acknowledged = node.Peer(2).Take<AppendEntriesReply>();
         acknowledged.IsSuccess.ShouldBeTrue();
         acknowledged.MatchIndex.ShouldBe(9);
-        node.Hear(node.Peer(2).Appends(1, 9, 1, [1, 1], commit: 11));
+        node.Receive(node.Peer(2).Appends(1, 9, 1, [1, 1], commit: 11));
         node.Sync();
         node.Entries.Select(e => e.Index).ShouldBe([10, 11]);
         node.CommitIndex.ShouldBe(11);
@@ -93,13 +93,13 @@ public sealed class SnapshotTests
     public void Entries_within_a_snapshot_are_not_appended_again()
     {
         var node = Follower();
-        Arrive(node, 9, 1);
+        ReceiveSnapshot(node, 9, 1);
         node.Install();
         node.Sync();
         node.Cluster.Drop();
-        node.Hear(node.Peer(2).Appends(1, 3, 1, [1, 1, 1]));
-        node.Peer(2).Takes<AppendEntriesReply>().MatchIndex.ShouldBe(9, "all entries in a snapshot are committed");
-        node.Hear(node.Peer(2).Appends(1, 7, 1, [1, 1, 1, 1], commit: 11));
+        node.Receive(node.Peer(2).Appends(1, 3, 1, [1, 1, 1]));
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(9, "all entries in a snapshot are committed");
+        node.Receive(node.Peer(2).Appends(1, 7, 1, [1, 1, 1, 1], commit: 11));
         node.Sync();
         node.Core.Log.LastIndex.ShouldBe(11);
         node.CommitIndex.ShouldBe(11);
@@ -110,15 +110,15 @@ public sealed class SnapshotTests
     public void A_refusal_never_contains_an_index_before_the_base()
     {
         var node = Follower();
-        Arrive(node, 9, 1);
+        ReceiveSnapshot(node, 9, 1);
         node.Install();
         node.Sync();
         node.Cluster.Drop();
-        node.Hear(node.Peer(2).Appends(1, 20, 1, []));
-        var refusal = node.Peer(2).Takes<AppendEntriesReply>();
+        node.Receive(node.Peer(2).Appends(1, 20, 1, []));
+        var refusal = node.Peer(2).Take<AppendEntriesReply>();
         (refusal.HintIndex, refusal.HintTerm).ShouldBe((9, 1));
-        node.Hear(node.Peer(2).Appends(0, 4, 0, []));
-        node.Peer(2).Takes<AppendEntriesReply>().IsSuccess.ShouldBeFalse("the message is from an old term");
+        node.Receive(node.Peer(2).Appends(0, 4, 0, []));
+        node.Peer(2).Take<AppendEntriesReply>().IsSuccess.ShouldBeFalse("the message is from an old term");
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class SnapshotTests
         restarted.CommitIndex.ShouldBe(11);
         restarted.Core.Log.FirstIndex.ShouldBe(9);
         restarted.Core.Log.LastIndex.ShouldBe(11);
-        VotersOf(restarted).ShouldBe([1, 2, 3]);
+        GetVoters(restarted).ShouldBe([1, 2, 3]);
         leader.Cluster.Run(TimeSpan.FromSeconds(3));
         var next = leader.Cluster.Nodes.Single(n => n.Role == Role.Leader);
         next.Propose(300);
@@ -142,7 +142,7 @@ public sealed class SnapshotTests
     public void A_node_that_crashed_during_an_installation_completes_it()
     {
         var node = Follower();
-        Arrive(node, 9, 1);
+        ReceiveSnapshot(node, 9, 1);
         node.Install();
         node.Disk.ShouldNotBeEmpty();
         var restarted = node.Restart();
@@ -165,14 +165,14 @@ public sealed class SnapshotTests
     public void A_snapshot_contains_a_complete_joint_configuration()
     {
         var joint = Joint([1, 2, 3], [1, 4, 5]);
-        var mark = new SnapshotMetadata(9, 1, joint, CoreCluster.View(3));
-        SnapshotMetadata.TryDecode(mark.Encode(), out var carried).ShouldBeTrue();
+        var metadata = new SnapshotMetadata(9, 1, joint, CoreCluster.View(3));
+        SnapshotMetadata.TryDecode(metadata.Encode(), out var decoded).ShouldBeTrue();
         var node = Follower();
-        node.Hear(new SnapshotTransfer(node.Cluster[2], node.Id, 1, carried, []));
+        node.Receive(new SnapshotTransfer(node.Cluster[2], node.Id, 1, decoded, []));
         node.Install();
         node.Core.Membership.IsJoint.ShouldBeTrue();
-        OutgoingOf(node).ShouldBe([1, 2, 3]);
-        VotersOf(node).ShouldBe([1, 4, 5]);
+        GetOutgoing(node).ShouldBe([1, 2, 3]);
+        GetVoters(node).ShouldBe([1, 4, 5]);
         var restarted = node.Restart();
         restarted.Core.Membership.IsJoint.ShouldBeTrue();
     }
@@ -183,26 +183,26 @@ public sealed class SnapshotTests
         var state = new HardState(1, MemberId.None, true, CoreCluster.View(3));
         var node = CoreCluster.From(3, _ => new(
             state,
-            [EntryOf(5, 1, new(CoreCluster.View(2))), EntryOf(6, 1, new(CoreCluster.View(3))), EntryOf(7, 1, new(CoreCluster.View(1)))])
+            [CreateConfigEntry(5, 1, new(CoreCluster.View(2))), CreateConfigEntry(6, 1, new(CoreCluster.View(3))), CreateConfigEntry(7, 1, new(CoreCluster.View(1)))])
         {
             Base = new(4, 1, false), Snapshot = new(6, 1, new(CoreCluster.View(3)), CoreCluster.View(3)),
         })[1];
-        VotersOf(node).ShouldBe([1]);
-        node.Hear(node.Peer(2).Appends(2, 6, 1, [2]));
-        VotersOf(node).ShouldBe([1, 2, 3], "a configuration is rolled back with its entry");
+        GetVoters(node).ShouldBe([1]);
+        node.Receive(node.Peer(2).Appends(2, 6, 1, [2]));
+        GetVoters(node).ShouldBe([1, 2, 3], "a configuration is rolled back with its entry");
     }
 
     [Fact]
     public void A_late_disk_completion_from_before_an_installation_is_ignored()
     {
         var node = Follower();
-        node.Hear(node.Peer(2).Appends(1, 6, 1, [.. Enumerable.Repeat(1L, 24)]));
-        Arrive(node, 20, 2);
+        node.Receive(node.Peer(2).Appends(1, 6, 1, [.. Enumerable.Repeat(1L, 24)]));
+        ReceiveSnapshot(node, 20, 2);
         var late = node.WriteOne();
         node.Install();
         node.Turn(late);
         node.Core.Log.DurableIndex.ShouldBe(20);
-        node.Hear(node.Peer(2).Appends(2, 20, 2, [2]));
+        node.Receive(node.Peer(2).Appends(2, 20, 2, [2]));
         node.Core.Log.DurableIndex.ShouldBe(20);
     }
 
@@ -210,9 +210,9 @@ public sealed class SnapshotTests
     public void The_founders_are_known_although_their_entry_is_compacted()
     {
         var history = new MembershipHistory(new(CoreCluster.View(3)));
-        history.Appended(EntryOf(1, 1, new(CoreCluster.View(3))));
-        history.Appended(EntryOf(4, 1, new(CoreCluster.View(5))));
-        history.Appended(EntryOf(6, 1, new(CoreCluster.View(4))));
+        history.Appended(CreateConfigEntry(1, 1, new(CoreCluster.View(3))));
+        history.Appended(CreateConfigEntry(4, 1, new(CoreCluster.View(5))));
+        history.Appended(CreateConfigEntry(6, 1, new(CoreCluster.View(4))));
         history.CompactedTo(5);
         history.Founders.ShouldBe(CoreCluster.View(3));
         history.CommittedAt(5).Voters.ShouldBe(CoreCluster.View(5));
@@ -225,7 +225,7 @@ public sealed class SnapshotTests
     private static CoreNode Follower()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1, 1, 1, 1])[1];
-        node.Hear(node.Peer(2).Appends(1, 6, 1, [], commit: 5));
+        node.Receive(node.Peer(2).Appends(1, 6, 1, [], commit: 5));
         node.Sync();
         node.Applied.Count.ShouldBe(5);
         node.Cluster.Drop();
@@ -235,15 +235,15 @@ public sealed class SnapshotTests
     private static SnapshotArrived Arrived(CoreNode node, long index, long term) =>
         new(node.Peer(2).Id, 1, new(index, term, new(CoreCluster.View(3)), CoreCluster.View(3)));
 
-    private static void Arrive(CoreNode node, long index, long term)
+    private static void ReceiveSnapshot(CoreNode node, long index, long term)
     {
         var arrived = Arrived(node, index, term);
-        node.Hear(new SnapshotTransfer(node.Cluster[2], node.Id, Math.Max(node.Term, term), arrived.Metadata, []));
+        node.Receive(new SnapshotTransfer(node.Cluster[2], node.Id, Math.Max(node.Term, term), arrived.Metadata, []));
         node.Installing.ShouldNotBeNull();
     }
 }
 
-internal static class Following
+internal static class CoreNodeExtensions
 {
     public static MemberId Leader(this CoreNode node) => node.Core.Leader;
 }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Core.Tests.Voting.Harness;
 /// </summary>
 internal sealed class VotingChaos
 {
-    private static readonly TimeSpan s_peace = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_convergenceTimeout = TimeSpan.FromSeconds(30);
     private readonly ulong _seed;
     private readonly VotingCoreCluster _cluster;
     private readonly SplitMix64 _random;
@@ -32,7 +32,7 @@ internal sealed class VotingChaos
         _drifts = _random.Below(2) == 0;
     }
 
-    public VotingCoreCluster World => _cluster;
+    public VotingCoreCluster Cluster => _cluster;
 
     public void Run(double seconds)
     {
@@ -49,16 +49,16 @@ internal sealed class VotingChaos
             _cluster.RunFor(_random.Between(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(2500)));
         }
 
-        ComeToRest();
+        RunUntilConverged();
     }
 
-    private void ComeToRest()
+    private void RunUntilConverged()
     {
         _cluster.Note("faults end");
         _cluster.Heal();
         _cluster.LostDatagrams = 0;
         _cluster.MaxLatency = TimeSpan.FromMilliseconds(2);
-        var deadline = _cluster.Now + s_peace;
+        var deadline = _cluster.Now + s_convergenceTimeout;
         while (_cluster.Now < deadline)
         {
             foreach (var name in _names)
@@ -68,13 +68,13 @@ internal sealed class VotingChaos
             }
 
             _cluster.RunFor(0.5);
-            if (IsAtRest()) return;
+            if (HasConverged()) return;
         }
 
         throw new TimeoutException($"seed {_seed}: the nodes did not converge\n{_cluster}\n{string.Join('\n', _cluster.Log.TakeLast(80))}");
     }
 
-    private bool IsAtRest()
+    private bool HasConverged()
     {
         if (_cluster.Running.Count() != _names.Length || _cluster.Masters is not [var master]) return false;
         return _cluster.Running.All(node => node.Master == master.Name && node.Core.Epoch == master.Core.ActingEpoch
@@ -99,7 +99,7 @@ internal sealed class VotingChaos
             case 0 or 1 when node is not null: node.Crash(); break;
             case 0 or 1 or 2 or 3: if (node is null) Start(name); break;
             case 4: node?.Pause(_random.Below(3000) / 1000.0); break;
-            case 5: node?.Dispatch(); break;
+            case 5: node?.Leave(); break;
             case 6 or 7: Partition(); break;
             case 8: OneWay(); break;
             case 9 or 10: _cluster.Note("heal"); _cluster.Heal(); break;

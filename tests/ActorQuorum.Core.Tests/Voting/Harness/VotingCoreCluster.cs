@@ -46,7 +46,7 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
         var former = Nodes.LastOrDefault(node => node.Name == name && (host is null || node.Self.Host == host));
         var birthMs = EpochMs + (long)Now.TotalMilliseconds;
         host ??= former?.Self.Host ?? $"10.0.0.{Nodes.Count + 1}";
-        var self = new VotingMember(VotingMember.IdOf(name, host, port, birthMs, Random.Next()), name, host, port, birthMs);
+        var self = new VotingMember(VotingMember.ComputeId(name, host, port, birthMs, Random.Next()), name, host, port, birthMs);
         var options = new VotingOptions { Self = self, Seed = Random.Next() };
         if (configure is not null) options = configure(options);
         var node = new VotingCoreNode(this, options, former?.Disk ?? VotingEpoch.None, rate);
@@ -56,16 +56,16 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
         return node;
     }
 
-    public VotingCoreNode[] StartMany(int count, TimeSpan apart = default)
+    public VotingCoreNode[] StartMany(int count, TimeSpan interval = default)
     {
-        var stations = new VotingCoreNode[count];
+        var nodes = new VotingCoreNode[count];
         for (var i = 0; i < count; i++)
         {
-            stations[i] = Start(((char)('A' + i)).ToString(), 8080 + i);
-            if (apart > TimeSpan.Zero) RunFor(apart);
+            nodes[i] = Start(((char)('A' + i)).ToString(), 8080 + i);
+            if (interval > TimeSpan.Zero) RunFor(interval);
         }
 
-        return stations;
+        return nodes;
     }
 
     public void Cut(IEnumerable<string> one, IEnumerable<string> other)
@@ -84,7 +84,7 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
 
     public bool IsCut(string from, string to) => Cuts.Contains((from, to));
 
-    public void After(TimeSpan delay, Action happening) => _events.Enqueue(happening, (Now + delay, _sequence++));
+    public void After(TimeSpan delay, Action action) => _events.Enqueue(action, (Now + delay, _sequence++));
 
     public void RunFor(double seconds) => RunFor(TimeSpan.FromSeconds(seconds));
 
@@ -109,18 +109,18 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
         if (!node.IsActing) return;
         var epoch = node.Core.ActingEpoch;
         if (node.Core.DurableEpoch.Counter < epoch.Counter)
-            throw new InvalidOperationException($"{node.Name} acts in {epoch}, which is not durable\n{Story}");
+            throw new InvalidOperationException($"{node.Name} acts in {epoch}, which is not durable\n{Diagnostics}");
         if (!_masters.TryAdd((epoch.Formation, epoch.Counter), node.Name + node.Self.Id)
             && _masters[(epoch.Formation, epoch.Counter)] != node.Name + node.Self.Id)
-            throw new InvalidOperationException($"epoch {epoch} has two masters\n{Story}");
+            throw new InvalidOperationException($"epoch {epoch} has two masters\n{Diagnostics}");
         foreach (var other in Running)
         {
             if (other != node && other.IsActing && other.Core.ActingEpoch.Formation == epoch.Formation)
-                throw new InvalidOperationException($"{node.Name} and {other.Name} both act as master in {epoch.Formation}\n{Story}");
+                throw new InvalidOperationException($"{node.Name} and {other.Name} both act as master in {epoch.Formation}\n{Diagnostics}");
         }
     }
 
-    private string Story => $"{this}\n{string.Join('\n', Log.TakeLast(150))}";
+    private string Diagnostics => $"{this}\n{string.Join('\n', Log.TakeLast(150))}";
 
     private bool RunUntil(Func<bool> isReached, TimeSpan within)
     {
@@ -133,9 +133,9 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
                 return isReached();
             }
 
-            var happening = _events.Dequeue();
+            var action = _events.Dequeue();
             Now = next.Due;
-            happening();
+            action();
         }
 
         return true;
@@ -147,7 +147,7 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
         foreach (var to in Running.ToArray())
         {
             if (to == from || IsCut(from.Name, to.Name) || Random.Below(1000) < LostDatagrams) continue;
-            After(Random.Between(MinLatency, MaxLatency), () => to.Take(new PeerFound(from.Self)));
+            After(Random.Between(MinLatency, MaxLatency), () => to.Handle(new PeerFound(from.Self)));
         }
 
         After(s_broadcastPause, () => Broadcast(from));

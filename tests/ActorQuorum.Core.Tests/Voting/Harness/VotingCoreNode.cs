@@ -27,17 +27,17 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
 
     public List<VotingEvent> Events { get; } = [];
 
-    public bool IsActing => Core.IsActing(Local);
+    public bool IsActing => Core.IsActing(LocalTime);
 
     public bool IsPaused => cluster.Now < _pausedUntil;
 
     public string? Master => Core.Master?.Name;
 
-    private TimeSpan Local => cluster.Now * rate;
+    private TimeSpan LocalTime => cluster.Now * rate;
 
     public void Begin()
     {
-        End();
+        EndTurn();
         Tick();
     }
 
@@ -54,9 +54,9 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
         cluster.After(TimeSpan.FromSeconds(seconds), Wake);
     }
 
-    public void Dispatch() => Take(ActorQuorum.Core.Voting.Dispatch.Instance);
+    public void Leave() => Handle(ActorQuorum.Core.Voting.Dispatch.Instance);
 
-    public void Take(VotingInput input)
+    public void Handle(VotingInput input)
     {
         if (!IsRunning) return;
         if (IsPaused)
@@ -65,8 +65,8 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
             return;
         }
 
-        Core.Step(Local, input);
-        End();
+        Core.Step(LocalTime, input);
+        EndTurn();
     }
 
     public override string ToString() =>
@@ -80,27 +80,27 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
         if (IsPaused) return;
         while (IsRunning && _waiting.TryDequeue(out var input))
         {
-            Core.Step(Local, input);
+            Core.Step(LocalTime, input);
         }
 
-        if (IsRunning) End();
+        if (IsRunning) EndTurn();
     }
 
     private void Tick()
     {
         if (!IsRunning) return;
-        if (!IsPaused) Take(VotingTick.Instance);
+        if (!IsPaused) Handle(VotingTick.Instance);
         cluster.After(options.Tick / rate, Tick);
     }
 
-    private void End()
+    private void EndTurn()
     {
         var effects = Core.EndTurn();
         Roles.AddRange(effects.RoleChanges);
         Events.AddRange(effects.Events);
         foreach (var role in effects.RoleChanges)
             cluster.Note($"{Name} {role.From}->{role.To} {role.Master?.Name} {role.Epoch} {role.Cause}");
-        foreach (var happened in effects.Events) cluster.Note($"{Name} {happened}");
+        foreach (var e in effects.Events) cluster.Note($"{Name} {e}");
         if (effects.Persist is { } persist) cluster.After(DiskDelay, () => Persist(persist));
         foreach (var member in effects.Connect) Connect(member);
         foreach (var message in effects.Messages) Send(message);
@@ -120,7 +120,7 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
     {
         if (!IsRunning) return;
         Disk = persist.Epoch;
-        Take(new EpochDurable(persist.Sequence));
+        Handle(new EpochDurable(persist.Sequence));
     }
 
     private void Connect(VotingMember member)
@@ -143,8 +143,8 @@ internal sealed class VotingCoreNode(VotingCoreCluster cluster, VotingOptions op
         cluster.After(cluster.Random.Between(cluster.MinLatency, cluster.MaxLatency), () =>
         {
             if (cluster.IsCut(Name, other.Name)) return;
-            if (input is MessageReceived) other.Take(new PeerFound(Self));
-            other.Take(input);
+            if (input is MessageReceived) other.Handle(new PeerFound(Self));
+            other.Handle(input);
         });
     }
 }

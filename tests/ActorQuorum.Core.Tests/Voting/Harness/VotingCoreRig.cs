@@ -28,7 +28,7 @@ internal sealed class VotingCoreRig(VotingOptions options)
     public static VotingMember Member(string name, ulong id, int port = 0, long? birthMs = null) =>
         new(new MemberId(id), name, $"10.0.0.{id}", port == 0 ? 8080 + (int)id : port, birthMs ?? 1000 * (long)id);
 
-    public void Take(VotingInput input)
+    public void Handle(VotingInput input)
     {
         Core.Step(Now, input);
         var effects = Core.EndTurn();
@@ -42,35 +42,35 @@ internal sealed class VotingCoreRig(VotingOptions options)
     }
 
     /// <summary>Receives a beat that echoes this node's last beat. The test can modify it before delivery.</summary>
-    public void Hear(VotingMember from, Func<Beat, Beat>? change = null)
+    public void Receive(VotingMember from, Func<Beat, Beat>? change = null)
     {
-        Take(new PeerFound(from));
+        Handle(new PeerFound(from));
         var beat = new Beat(
             from.Id, Core.Self.Id, Next(from.Id), Now, _lastSent.GetValueOrDefault(from.Id), VotingEpoch.None, MemberId.None,
             ClaimState.None, default, from.Id, VotingMetric.EarliestBirth, 0, FormationId.None, 0, Participation.Ordinary, 0);
-        Take(new MessageReceived(change?.Invoke(beat) ?? beat));
+        Handle(new MessageReceived(change?.Invoke(beat) ?? beat));
     }
 
-    public void HearRoster(VotingMember from, VotingEpoch epoch, ClaimState claimState, Roster roster) =>
-        Take(new MessageReceived(new RosterUpdate(from.Id, Core.Self.Id, Next(from.Id), Now, epoch, claimState, roster)));
+    public void ReceiveRoster(VotingMember from, VotingEpoch epoch, ClaimState claimState, Roster roster) =>
+        Handle(new MessageReceived(new RosterUpdate(from.Id, Core.Self.Id, Next(from.Id), Now, epoch, claimState, roster)));
 
-    public Roster RosterOf(RosterStamp stamp, params VotingMember[] members) => new(
+    public Roster CreateRoster(RosterStamp stamp, params VotingMember[] members) => new(
         stamp,
-        [.. members.OrderBy(member => member.Id).Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.Sent : 0))],
+        [.. members.OrderBy(member => member.Id).Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.LastSentSequence : 0))],
         []);
 
     /// <summary>Finishes all disk writes.</summary>
-    public void MakeDurable() => Take(new EpochDurable(Persists[^1].Sequence));
+    public void MakeDurable() => Handle(new EpochDurable(Persists[^1].Sequence));
 
-    /// <summary>Advances the time with a tick every 50 ms, and calls <paramref name="each"/> before each tick.</summary>
-    public void Run(double seconds, Action? each = null)
+    /// <summary>Advances the time with a tick every 50 ms, and calls <paramref name="beforeTick"/> before each tick.</summary>
+    public void Run(double seconds, Action? beforeTick = null)
     {
         var end = Now + TimeSpan.FromSeconds(seconds);
         while (Now < end && Stop is null)
         {
             Now += TimeSpan.FromMilliseconds(50);
-            each?.Invoke();
-            Take(VotingTick.Instance);
+            beforeTick?.Invoke();
+            Handle(VotingTick.Instance);
         }
     }
 

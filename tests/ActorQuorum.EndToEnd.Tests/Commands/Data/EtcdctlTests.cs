@@ -8,7 +8,7 @@ public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
     private const string Program = "etcdctl";
 
-    private static readonly string? Found = CliProcess.Find(Program);
+    private static readonly string? ProgramPath = CliProcess.Find(Program);
 
     private readonly RealCluster _cluster = three.Cluster;
 
@@ -37,7 +37,7 @@ public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (await EtcdctlAsync("compact", $"{revision + 1}")).Output.ShouldBe($"compacted revision {revision + 1}");
 
         var refused = await CliProcess.RunAsync(
-            CliProcess.StartProgram(Found!, $"--endpoints={_cluster.Endpoints}", "get", "old/a", $"--rev={revision}"));
+            CliProcess.StartProgram(ProgramPath!, $"--endpoints={_cluster.Endpoints}", "get", "old/a", $"--rev={revision}"));
         (refused.Output + refused.Errors).ShouldContain("etcdserver: mvcc: required revision has been compacted");
     }
 
@@ -66,9 +66,9 @@ public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     private async Task<CliProcess> EtcdctlAsync(params IEnumerable<string> arguments)
     {
-        Skip.If(Found is null, "etcdctl (Debian: etcd-client) is not installed.");
-        var ended = await CliProcess.RunAsync(CliProcess.StartProgram(Found!, [$"--endpoints={_cluster.Endpoints}", .. arguments]));
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        return ended;
+        Skip.If(ProgramPath is null, "etcdctl (Debian: etcd-client) is not installed.");
+        var result = await CliProcess.RunAsync(CliProcess.StartProgram(ProgramPath!, [$"--endpoints={_cluster.Endpoints}", .. arguments]));
+        result.ExitCode.ShouldBe(0, result.ToString());
+        return result;
     }
 }

@@ -19,9 +19,9 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         var notes = folder.Write("notes", "");
         var script = $"echo begin $ACTORQUORUM_LOCK $ACTORQUORUM_LOCK_TOKEN >> '{notes}'; sleep 0.2; echo end >> '{notes}'";
 
-        var ended = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CliProcess.RunAsync(Lock("order", "--", "sh", "-c", script))));
+        var results = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => CliProcess.RunAsync(Lock("order", "--", "sh", "-c", script))));
 
-        foreach (var process in ended) process.ExitCode.ShouldBe(0, process.ToString());
+        foreach (var process in results) process.ExitCode.ShouldBe(0, process.ToString());
         var lines = await File.ReadAllLinesAsync(notes);
         lines.Select(line => line.Split(' ')[0]).ShouldBe(Enumerable.Repeat(new[] { "begin", "end" }, 4).SelectMany(pair => pair));
         var tokens = lines.Where(line => line.StartsWith("begin order ", StringComparison.Ordinal))
@@ -46,11 +46,11 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         await using var process = Lock(
             "signal", "--", "sh", "-c", "trap 'echo got it; exit 5' TERM; echo ready; while :; do sleep 0.05; done");
-        await process.PrintsAsync("ready");
+        await process.WaitForOutputAsync("ready");
 
         Signals.Send(process.Id, Signals.Terminate);
 
-        (await process.ExitAsync()).ShouldBe(5, process.ToString());
+        (await process.WaitForExitAsync()).ShouldBe(5, process.ToString());
         process.Output.ShouldContain("got it");
     }
 
@@ -58,13 +58,13 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task A_lock_is_free_again_when_its_holder_stops()
     {
         await using var holder = Lock("free");
-        await holder.PrintsAsync("free/");
+        await holder.WaitForOutputAsync("free/");
         var late = await CliProcess.RunAsync(Lock("free", "--wait", "300ms", "--", "true"));
         (late.ExitCode, late.Errors).ShouldBe((1, "aq: another client has the lock free"));
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
-        (await holder.ExitAsync()).ShouldBe(0, holder.ToString());
+        (await holder.WaitForExitAsync()).ShouldBe(0, holder.ToString());
         (await CliProcess.RunAsync(Lock("free", "--wait", "5s", "--", "true"))).ExitCode.ShouldBe(0);
     }
 
@@ -73,14 +73,14 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task A_waiting_client_reports_the_key_that_blocks_it()
     {
         await using var holder = Lock("busy");
-        await holder.PrintsAsync("busy/");
+        await holder.WaitForOutputAsync("busy/");
         await using var second = Lock("busy");
-        await second.PrintsAsync("aq: waiting for the lock busy, held by busy/");
-        await second.PrintsAsync($" ({Environment.MachineName}, process {holder.Id})");
+        await second.WaitForOutputAsync("aq: waiting for the lock busy, held by busy/");
+        await second.WaitForOutputAsync($" ({Environment.MachineName}, process {holder.Id})");
 
         (await CliProcess.RunAsync("put", "blocked/settings", "1", "--endpoints", _cluster.Endpoints)).ExitCode.ShouldBe(0);
         await using var blocked = Lock("blocked");
-        await blocked.PrintsAsync("aq: waiting for the lock blocked: the key blocked/settings is blocking it.");
+        await blocked.WaitForOutputAsync("aq: waiting for the lock blocked: the key blocked/settings is blocking it.");
     }
 
     [Fact]
@@ -88,19 +88,19 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task Acquiring_the_lock_is_not_delayed_by_a_slow_wait_reason_lookup()
     {
         await using var holder = Lock("slow");
-        await holder.PrintsAsync("slow/");
+        await holder.WaitForOutputAsync("slow/");
         await using var silent = BrokenServer.Silent();
         var reads = 0;
         await using var session = await LeaseSession.StartAsync(Connect, TimeSpan.FromSeconds(10), "the lock slow");
         var request = new LockRequest { Name = ByteString.CopyFromUtf8("slow"), Lease = session.Lease.Id };
-        var winning = session.WinAsync(
+        var acquisition = session.AcquireAsync(
             Keyspace.Default, "slow", (node, options) => node.Lock.LockAsync(request, options),
-            taken => taken.Key, Timeout.InfiniteTimeSpan);
+            response => response.Key, Timeout.InfiniteTimeSpan);
         await Eventually.HoldsAsync("the client looks up the wait reason", () => Volatile.Read(ref reads) == 1, () => $"{reads} reads");
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
-        (await winning.WaitAsync(TimeSpan.FromSeconds(4))).ShouldNotBeNull();
+        (await acquisition.WaitAsync(TimeSpan.FromSeconds(4))).ShouldNotBeNull();
 
         // The first read (the wait reason) goes to an endpoint that hangs. The second (the acquired key) goes to the cluster.
         EtcdClient Connect(TimeSpan timeout) =>
@@ -122,7 +122,7 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         foreach (var node in cluster.Nodes.Take(2)) await node.KillAsync();
 
-        (await process.ExitAsync()).ShouldBe(1, process.ToString());
+        (await process.WaitForExitAsync()).ShouldBe(1, process.ToString());
         process.Errors.ShouldStartWith("aq: lost the lock lost: ");
         Directory.Exists($"/proc/{process.Output.Trim()}").ShouldBeFalse("the command has exited");
     }
@@ -132,14 +132,14 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         await using var observer = CliProcess.Start("elect", "boss", "--endpoints", _cluster.Endpoints);
         await using var one = CliProcess.Start("elect", "boss", "one", "--endpoints", _cluster.Endpoints);
-        await one.PrintsAsync("one");
+        await one.WaitForOutputAsync("one");
         await using var two = CliProcess.Start("elect", "boss", "two", "--endpoints", _cluster.Endpoints);
-        await observer.PrintsAsync("one");
+        await observer.WaitForOutputAsync("one");
 
         Signals.Send(one.Id, Signals.Terminate);
 
-        await two.PrintsAsync("two");
-        await observer.PrintsAsync("two");
+        await two.WaitForOutputAsync("two");
+        await observer.WaitForOutputAsync("two");
         observer.Output.Split('\n').Where(line => line is "one" or "two").ShouldBe(["one", "two"]);
     }
 

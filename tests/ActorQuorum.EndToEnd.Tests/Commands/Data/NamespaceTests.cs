@@ -23,15 +23,15 @@ public sealed class NamespaceTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         (await CliAsync("get", "", "--prefix")).ShouldBe("color\nred");
         (await CliAsync("get", "a", "--from-key")).ShouldBe("color\nred");
-        (await FedAsync("value(\"color\") = \"blue\"\n\ndel color --prev-kv\n\n\n", "txn", "--namespace", "shop", "-i"))
+        (await RunWithInputAsync("value(\"color\") = \"blue\"\n\ndel color --prev-kv\n\n\n", "txn", "--namespace", "shop", "-i"))
             .ShouldBe("SUCCESS\n\n1\ncolor\nblue");
         (await CliAsync("del", "", "--prefix")).ShouldBe("1");
         (await CliAsync("get", "", "--prefix", "--namespace", "shop")).ShouldBe("colour\ngreen");
     }
 
-    private Task<string> CliAsync(params string[] arguments) => FedAsync(null, arguments);
+    private Task<string> CliAsync(params string[] arguments) => RunWithInputAsync(null, arguments);
 
-    private async Task<string> FedAsync(string? input, params string[] arguments)
+    private async Task<string> RunWithInputAsync(string? input, params string[] arguments)
     {
         var process = CliProcess.Start([.. arguments, "--endpoints", _cluster.Endpoints]);
         if (input is not null)
@@ -40,8 +40,8 @@ public sealed class NamespaceTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             process.CloseInput();
         }
 
-        var ended = await CliProcess.RunAsync(process);
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        return ended.Output;
+        var result = await CliProcess.RunAsync(process);
+        result.ExitCode.ShouldBe(0, result.ToString());
+        return result.Output;
     }
 }

@@ -93,9 +93,9 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
     /// <summary>Replaces the ids, which depend on the ports, and the term, which varies.</summary>
     private async Task<string> CliAsync(params IEnumerable<string> arguments)
     {
-        var ended = await CliProcess.RunAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        return Term().Replace(Ids().Replace(ended.Output, "ID"), "\"raft_term\":T");
+        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
+        result.ExitCode.ShouldBe(0, result.ToString());
+        return Term().Replace(Ids().Replace(result.Output, "ID"), "\"raft_term\":T");
     }
 
     [GeneratedRegex("\"cluster_id\":\\d+,\"member_id\":\\d+")]

@@ -23,35 +23,35 @@ public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNo
         await _node.PutAsync("same/+", "\u00fc\"<>&\n");
         await _node.PutAsync("same/b", "");
 
-        (await OursAsync(words, "-o", "json")).ShouldBe(await TheirsAsync(words, "-w", "json"));
-        (await OursAsync(words)).ShouldBe(await TheirsAsync(words));
+        (await RunAqAsync(words, "-o", "json")).ShouldBe(await RunEtcdctlAsync(words, "-w", "json"));
+        (await RunAqAsync(words)).ShouldBe(await RunEtcdctlAsync(words));
     }
 
     [SkippableFact]
     public async Task Lease_output_matches_in_plain_format()
     {
-        (await OursAsync(["lease", "grant", "100h", "--id", "a1"])).ShouldBe("lease 00000000000000a1 granted with TTL(360000s)");
-        (await OursAsync(["put", "leased", "1", "--lease", "a1"])).ShouldBe("OK");
-        await SameAsync(["lease", "list"], ["lease", "list"]);
-        await SameAsync(["lease", "show", "bb"], ["lease", "timetolive", "bb"]);
-        await SameAsync(["lease", "keep-alive", "a1", "--once"], ["lease", "keep-alive", "--once", "a1"]);
-        (await OursAsync(["lease", "show", "a1", "--keys"]))
+        (await RunAqAsync(["lease", "grant", "100h", "--id", "a1"])).ShouldBe("lease 00000000000000a1 granted with TTL(360000s)");
+        (await RunAqAsync(["put", "leased", "1", "--lease", "a1"])).ShouldBe("OK");
+        await AssertSameAsync(["lease", "list"], ["lease", "list"]);
+        await AssertSameAsync(["lease", "show", "bb"], ["lease", "timetolive", "bb"]);
+        await AssertSameAsync(["lease", "keep-alive", "a1", "--once"], ["lease", "keep-alive", "--once", "a1"]);
+        (await RunAqAsync(["lease", "show", "a1", "--keys"]))
             .ShouldStartWith("lease 00000000000000a1 granted with TTL(360000s), remaining(3599");
-        (await TheirsAsync(["lease", "revoke", "a1"])).ShouldBe("lease 00000000000000a1 revoked");
+        (await RunEtcdctlAsync(["lease", "revoke", "a1"])).ShouldBe("lease 00000000000000a1 revoked");
         (await _node.GetAsync("leased")).ShouldBeNull();
 
-        async Task SameAsync(string[] ours, string[] theirs) => (await OursAsync(ours)).ShouldBe(await TheirsAsync(theirs));
+        async Task AssertSameAsync(string[] ours, string[] theirs) => (await RunAqAsync(ours)).ShouldBe(await RunEtcdctlAsync(theirs));
     }
 
     [SkippableFact]
     public async Task Member_output_matches_in_plain_format() =>
-        (await OursAsync(["members"], "-o", "simple")).Split('\n').Order()
-            .ShouldBe((await TheirsAsync(["member", "list"])).Split('\n').Order());
+        (await RunAqAsync(["members"], "-o", "simple")).Split('\n').Order()
+            .ShouldBe((await RunEtcdctlAsync(["member", "list"])).Split('\n').Order());
 
-    private async Task<string> OursAsync(string[] words, params string[] options) =>
+    private async Task<string> RunAqAsync(string[] words, params string[] options) =>
         (await CliProcess.RunAsync([.. words, "--endpoints", _node.ClientAddress, .. options])).Output;
 
-    private async Task<string> TheirsAsync(string[] words, params string[] options)
+    private async Task<string> RunEtcdctlAsync(string[] words, params string[] options)
     {
         Skip.If(Etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
         return (await CliProcess.RunAsync(

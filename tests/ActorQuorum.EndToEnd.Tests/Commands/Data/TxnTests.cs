@@ -44,7 +44,7 @@ public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         foreach (var value in (string[])["1", "2"])
         {
             await _cluster.Nodes[0].PutAsync("txn/a", value);
-            var theirs = await FedAsync(CliProcess.StartProgram(Etcdctl!, $"--endpoints={_cluster.Endpoints}", "txn"), Script);
+            var theirs = await RunWithInputAsync(CliProcess.StartProgram(Etcdctl!, $"--endpoints={_cluster.Endpoints}", "txn"), Script);
             (await TxnAsync(Script)).ShouldBe(theirs.Output, theirs.ToString());
         }
     }
@@ -66,13 +66,13 @@ public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task A_transaction_that_the_server_refuses_exits_with_code_1()
     {
-        var refused = await FedAsync(CliProcess.Start("txn", "--endpoints", _cluster.Endpoints), "\nput twice a\nput twice b\n");
+        var refused = await RunWithInputAsync(CliProcess.Start("txn", "--endpoints", _cluster.Endpoints), "\nput twice a\nput twice b\n");
 
         refused.ExitCode.ShouldBe(1);
         refused.Errors.ShouldContain("duplicate key given in txn request");
     }
 
-    private static async Task<CliProcess> FedAsync(CliProcess process, string script)
+    private static async Task<CliProcess> RunWithInputAsync(CliProcess process, string script)
     {
         process.Type(script);
         process.CloseInput();
@@ -81,8 +81,8 @@ public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     private async Task<string> TxnAsync(string script, params string[] arguments)
     {
-        var ended = await FedAsync(CliProcess.Start(["txn", .. arguments, "--endpoints", _cluster.Endpoints]), script);
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        return ended.Output;
+        var result = await RunWithInputAsync(CliProcess.Start(["txn", .. arguments, "--endpoints", _cluster.Endpoints]), script);
+        result.ExitCode.ShouldBe(0, result.ToString());
+        return result.Output;
     }
 }

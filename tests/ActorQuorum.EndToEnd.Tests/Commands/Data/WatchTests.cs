@@ -15,12 +15,12 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         var first = (await watched.PutAsync("kill/before", "")).Header.Revision;
         await using var watch = CliProcess.Start(
             "watch", "kill/", "--prefix", "--rev", $"{first}", "--timeout", "40s", "--endpoints", endpoints);
-        await watch.PrintsAsync("kill/before");
+        await watch.WaitForOutputAsync("kill/before");
         for (var i = 0; i < 20; i++) await watched.PutAsync("kill/key", $"value {i}");
         await watched.KillAsync();
-        await Eventually.HoldsAsync("the others accept writes", () => WritesAsync(others[0]), _cluster.Describe);
+        await Eventually.HoldsAsync("the others accept writes", () => TryPutAsync(others[0]), _cluster.Describe);
         for (var i = 20; i < 40; i++) await others[i % 2].PutAsync("kill/key", $"value {i}");
-        await watch.PrintsAsync("value 39");
+        await watch.WaitForOutputAsync("value 39");
 
         watch.Output.Split('\n').Where(line => line.StartsWith("value ", StringComparison.Ordinal))
             .ShouldBe(Enumerable.Range(0, 40).Select(i => $"value {i}"));
@@ -52,7 +52,7 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             (1, $"aq: the changes from revision 1 on were compacted. To start from the oldest available revision, use --rev {revision}"));
     }
 
-    private static async Task<bool> WritesAsync(RealNode node)
+    private static async Task<bool> TryPutAsync(RealNode node)
     {
         try
         {

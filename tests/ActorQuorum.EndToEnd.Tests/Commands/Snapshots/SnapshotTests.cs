@@ -31,8 +31,8 @@ public sealed class SnapshotTests
         }
 
         (await CliProcess.RunAsync("snapshot", "save", file, "--endpoints", node.ClientAddress)).Errors.ShouldContain("already exists");
-        var shown = await CliProcess.RunAsync("snapshot", "status", file, "-o", "json");
-        shown.Output.ShouldContain("\"totalKey\":20");
+        var status = await CliProcess.RunAsync("snapshot", "status", file, "-o", "json");
+        status.Output.ShouldContain("\"totalKey\":20");
 
         (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors.ShouldContain("in use by another process");
         await node.DisposeAsync();
@@ -62,8 +62,8 @@ public sealed class SnapshotTests
         bytes[bytes.Length / 2] ^= 4;
         await File.WriteAllBytesAsync(file, bytes);
 
-        var shown = await CliProcess.RunAsync("snapshot", "status", file);
-        (shown.ExitCode, shown.Errors.Contains("is damaged", StringComparison.Ordinal)).ShouldBe((1, true), shown.ToString());
+        var status = await CliProcess.RunAsync("snapshot", "status", file);
+        (status.ExitCode, status.Errors.Contains("is damaged", StringComparison.Ordinal)).ShouldBe((1, true), status.ToString());
         var target = Path.Combine(cluster.Folder, "new");
         (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile, "--data-dir", target)).ExitCode.ShouldBe(1);
         Directory.Exists(target).ShouldBeFalse();
@@ -91,32 +91,32 @@ public sealed class SnapshotTests
     {
         await using var cluster = new RealCluster(3, Settings);
         await cluster.StartAsync();
-        var away = await cluster.FollowerAsync();
-        await away.DisposeAsync();
+        var follower = await cluster.FollowerAsync();
+        await follower.DisposeAsync();
         await PutManyAsync(cluster, 400);
         await Eventually.HoldsAsync(
             "the other nodes have compacted their logs",
             () => cluster.Running.All(node => node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal)),
             cluster.Describe);
-        away.Start();
+        follower.Start();
         await Eventually.HoldsAsync(
             "the follower has installed a snapshot",
-            () => away.Process!.Output.Contains("installs a snapshot", StringComparison.Ordinal),
+            () => follower.Process!.Output.Contains("installs a snapshot", StringComparison.Ordinal),
             cluster.Describe);
         await Eventually.HoldsAsync(
             "the follower has all keys",
-            async () => (await CliProcess.RunAsync("get", "key399", "--endpoints", away.ClientAddress)).Output
+            async () => (await CliProcess.RunAsync("get", "key399", "--endpoints", follower.ClientAddress)).Output
                 .Contains("value399", StringComparison.Ordinal),
             cluster.Describe);
 
-        await away.DisposeAsync();
-        away.Start();
+        await follower.DisposeAsync();
+        follower.Start();
         await Eventually.HoldsAsync(
             "the follower has its keys after the restart",
-            async () => (await CliProcess.RunAsync("get", "key0", "--endpoints", away.ClientAddress)).Output
+            async () => (await CliProcess.RunAsync("get", "key0", "--endpoints", follower.ClientAddress)).Output
                 .Contains("value0", StringComparison.Ordinal),
             cluster.Describe);
-        Directory.GetFiles(Path.Combine(away.DataDirectory, "snapshots")).Length.ShouldBe(1);
+        Directory.GetFiles(Path.Combine(follower.DataDirectory, "snapshots")).Length.ShouldBe(1);
     }
 
     [Fact]
@@ -128,9 +128,9 @@ public sealed class SnapshotTests
         var node = await cluster.FollowerAsync();
         (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("Stop the node and run aq reset");
         await node.DisposeAsync();
-        var unasked = CliProcess.Start("reset", "-c", node.ConfigFile);
-        unasked.CloseInput();
-        (await CliProcess.RunAsync(unasked)).Errors.ShouldContain("--yes");
+        var unconfirmed = CliProcess.Start("reset", "-c", node.ConfigFile);
+        unconfirmed.CloseInput();
+        (await CliProcess.RunAsync(unconfirmed)).Errors.ShouldContain("--yes");
 
         (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).ExitCode.ShouldBe(0);
         node.Start();
@@ -149,19 +149,19 @@ public sealed class SnapshotTests
         await using var cluster = new RealCluster(3, Settings);
         await cluster.StartAsync();
         await PutManyAsync(cluster, 120);
-        var left = await cluster.LeaderAsync();
+        var survivor = await cluster.LeaderAsync();
         foreach (var node in cluster.Nodes) await node.DisposeAsync();
 
-        var alone = await CliProcess.RunAsync(verb, "-c", left.ConfigFile, "--yes");
-        alone.ExitCode.ShouldBe(0, alone.ToString());
-        alone.Output.ShouldContain("uncertain");
-        alone.Output.ShouldContain("now forms cluster ");
-        left.Start();
+        var result = await CliProcess.RunAsync(verb, "-c", survivor.ConfigFile, "--yes");
+        result.ExitCode.ShouldBe(0, result.ToString());
+        result.Output.ShouldContain("uncertain");
+        result.Output.ShouldContain("now forms cluster ");
+        survivor.Start();
         await Eventually.HoldsAsync(
             "the node accepts writes on its own",
-            async () => (await CliProcess.RunAsync("put", "after", "1", "--endpoints", left.ClientAddress)).ExitCode == 0,
+            async () => (await CliProcess.RunAsync("put", "after", "1", "--endpoints", survivor.ClientAddress)).ExitCode == 0,
             cluster.Describe);
-        (await CliProcess.RunAsync("get", "key119", "--endpoints", left.ClientAddress)).Output.ShouldContain("value119");
+        (await CliProcess.RunAsync("get", "key119", "--endpoints", survivor.ClientAddress)).Output.ShouldContain("value119");
     }
 
     private static async Task PutManyAsync(RealCluster cluster, int puts)

@@ -47,9 +47,9 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task A_benchmark_without_any_answer_fails_in_one_line()
     {
-        var none = await CliProcess.RunAsync("bench", "get", "--seconds", "0.5", "--endpoints", "127.0.0.1:1");
-        none.ExitCode.ShouldBe(3);
-        none.Errors.ShouldContain(
+        var result = await CliProcess.RunAsync("bench", "get", "--seconds", "0.5", "--endpoints", "127.0.0.1:1");
+        result.ExitCode.ShouldBe(3);
+        result.Errors.ShouldContain(
             "0 of 10000 keys were written during setup, then no write succeeded for 5 s: 127.0.0.1:1: Connection refused");
     }
 
@@ -62,9 +62,9 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             "the benchmark has written more keys than the other tests", async () => await BenchKeysAsync() > OtherKeys, bench.ToString);
         Signals.Send(bench.Id, Signals.Interrupt);
 
-        var ended = await CliProcess.RunAsync(bench);
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        ended.Output.ShouldMatch(@"^put\.requests: [1-9]");
+        var result = await CliProcess.RunAsync(bench);
+        result.ExitCode.ShouldBe(0, result.ToString());
+        result.Output.ShouldMatch(@"^put\.requests: [1-9]");
     }
 
     [Theory]
@@ -76,10 +76,10 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [InlineData("bench", "mixed", "--reads", "100")]
     public async Task Invalid_options_are_refused_before_anything_is_sent(params string[] arguments)
     {
-        var wrong = await CliProcess.RunAsync(arguments);
+        var result = await CliProcess.RunAsync(arguments);
 
-        wrong.ExitCode.ShouldBe(2, wrong.ToString());
-        wrong.Errors.ShouldStartWith("aq: ");
+        result.ExitCode.ShouldBe(2, result.ToString());
+        result.Errors.ShouldStartWith("aq: ");
     }
 
     private async Task<int> BenchKeysAsync()
@@ -91,12 +91,12 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     private static async Task<JsonDocument> BenchAsync(string endpoints, params string[] arguments)
     {
-        var ended = await CliProcess.RunAsync(
+        var result = await CliProcess.RunAsync(
         [
             "bench", .. arguments, "--seconds", "3", "--warmup", "0", "--clients", "8", "--connections", "4",
             "--keys", $"{OtherKeys}", "-o", "json", "--endpoints", endpoints,
         ]);
-        ended.ExitCode.ShouldBe(0, ended.ToString());
-        return JsonDocument.Parse(ended.Output);
+        result.ExitCode.ShouldBe(0, result.ToString());
+        return JsonDocument.Parse(result.Output);
     }
 }

@@ -72,18 +72,18 @@ public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task An_unknown_or_stopped_node_is_an_error()
     {
-        (await FailAsync(1, "debug", "n9")).Errors.ShouldBe("aq: 'n9' is not a member; the members are n1, n2, n3.");
-        (await FailAsync(1, "debug", "127.0.0.1:1")).Errors.ShouldStartWith("aq: 127.0.0.1:1: Connection refused.");
-        (await FailAsync(2, "debug")).Errors.ShouldContain("pass either a NODE");
-        (await FailAsync(2, "debug", "n1", "--all")).Errors.ShouldContain("not both");
+        (await AssertExitCodeAsync(1, "debug", "n9")).Errors.ShouldBe("aq: 'n9' is not a member; the members are n1, n2, n3.");
+        (await AssertExitCodeAsync(1, "debug", "127.0.0.1:1")).Errors.ShouldStartWith("aq: 127.0.0.1:1: Connection refused.");
+        (await AssertExitCodeAsync(2, "debug")).Errors.ShouldContain("pass either a NODE");
+        (await AssertExitCodeAsync(2, "debug", "n1", "--all")).Errors.ShouldContain("not both");
     }
 
-    private Task<CliProcess> CliAsync(params string[] arguments) => FailAsync(0, arguments);
+    private Task<CliProcess> CliAsync(params string[] arguments) => AssertExitCodeAsync(0, arguments);
 
-    private async Task<CliProcess> FailAsync(int exitCode, params string[] arguments)
+    private async Task<CliProcess> AssertExitCodeAsync(int exitCode, params string[] arguments)
     {
-        var ended = await CliProcess.RunAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
-        ended.ExitCode.ShouldBe(exitCode, ended.ToString());
-        return ended;
+        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
+        result.ExitCode.ShouldBe(exitCode, result.ToString());
+        return result;
     }
 }

@@ -34,12 +34,12 @@ public sealed class SimulateTests
     [InlineData("crash,members", "8", true)]
     [InlineData("crash", "8", false)]
     [InlineData("none", "8", false)]
-    public async Task Members_change_in_even_seeds_or_on_request(string faults, string seed, bool comeAndGo)
+    public async Task Members_change_in_even_seeds_or_on_request(string faults, string seed, bool changesMembers)
     {
         var run = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "5", "--nodes", "3", "--faults", faults);
 
         run.ExitCode.ShouldBe(0, run.ToString());
-        run.Output.Contains(" 0 of the voters, 0 joins", StringComparison.Ordinal).ShouldBe(!comeAndGo, run.Output);
+        run.Output.Contains(" 0 of the voters, 0 joins", StringComparison.Ordinal).ShouldBe(!changesMembers, run.Output);
     }
 
     [Fact]
@@ -63,12 +63,12 @@ public sealed class SimulateTests
     [InlineData("--trace needs a single --seed", "--trace", "x.txt")]
     [InlineData("--trace or --view, not both", "--trace", "x.txt", "--view")]
     [InlineData("--view shows Raft only", "--view", "--protocol", "constant")]
-    public async Task An_invalid_command_line_exits_with_code_2_and_prints_the_reason(string why, params string[] arguments)
+    public async Task An_invalid_command_line_exits_with_code_2_and_prints_the_reason(string expectedError, params string[] arguments)
     {
-        var wrong = await CliProcess.RunAsync(["simulate", .. arguments]);
+        var result = await CliProcess.RunAsync(["simulate", .. arguments]);
 
-        wrong.ExitCode.ShouldBe(2, wrong.ToString());
-        wrong.Errors.ShouldContain(why);
+        result.ExitCode.ShouldBe(2, result.ToString());
+        result.Errors.ShouldContain(expectedError);
     }
 
     private static string Hash(CliProcess run) =>

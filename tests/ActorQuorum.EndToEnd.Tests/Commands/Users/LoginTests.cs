@@ -18,7 +18,7 @@ public sealed class LoginTests
         var tokens = new List<string?>();
         for (var minute = 0; minute < 6; minute++)
         {
-            tokens.Add(await login.TokenAsync(node, CancellationToken.None));
+            tokens.Add(await login.GetTokenAsync(node, CancellationToken.None));
             time.Minutes++;
         }
 

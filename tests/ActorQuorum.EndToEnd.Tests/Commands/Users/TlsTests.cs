@@ -29,7 +29,7 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         await CliProcess.RunAsync(CliProcess.StartProgram(
             "etcdctl", "--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", "--cacert", Path.Combine(foreign, "ca.crt"),
             "--command-timeout=5s", "get", "a"));
-        await cluster.Nodes[0].Process!.PrintsAsync("closed a connection from 127.0.0.1: it refuses the certificate of this node");
+        await cluster.Nodes[0].Process!.WaitForOutputAsync("closed a connection from 127.0.0.1: it refuses the certificate of this node");
     }
 
     [Fact]
@@ -51,9 +51,9 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     {
         string[] variables =
             [$"AQ_CACERT={cluster.File("ca.crt")}", $"AQ_CERT={cluster.File("user-root.crt")}", $"AQ_KEY={cluster.File("user-root.key")}"];
-        var got = await CliProcess.RunAsync(
+        var result = await CliProcess.RunAsync(
             CliProcess.StartProgram("env", [.. variables, "dotnet", s_aq, "put", "c", "3", "--endpoints", cluster.Endpoints]));
-        got.Output.ShouldBe("OK", got.ToString());
+        result.Output.ShouldBe("OK", result.ToString());
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         var basePort = FreePorts.BasePort();
         await using var local = CliProcess.Start(
             "cluster", "--tls", "--nodes", "1", "--data-dir", folder.Path, "--base-port", $"{basePort}");
-        await local.PrintsAsync("export AQ_CACERT=");
+        await local.WaitForOutputAsync("export AQ_CACERT=");
         var files = Path.Combine(folder.Path, "certs");
         await Eventually.HoldsAsync("the node answers over TLS", async () => (await CliProcess.RunAsync(
             "put", "a", "1", "--endpoints", FreePorts.Client(basePort, 1), "--cacert", Path.Combine(files, "ca.crt"),
@@ -109,14 +109,14 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
 
         // Stop the cluster cleanly, or its node could still be writing while the folder is deleted.
         local.Type("q");
-        await local.ExitAsync();
+        await local.WaitForExitAsync();
     }
 
     /// <summary>Runs a command, and retries if it hits the two-second connect timeout on a busy machine.</summary>
-    private static Task<CliProcess> ConnectAsync(params string[] words) => Eventually.GivesAsync("it connects in time", async () =>
-        await CliProcess.RunAsync(words) is var ended && ended.Errors.Contains("no connection in ", StringComparison.Ordinal)
+    private static Task<CliProcess> ConnectAsync(params string[] words) => Eventually.GetAsync("it connects in time", async () =>
+        await CliProcess.RunAsync(words) is var result && result.Errors.Contains("no connection in ", StringComparison.Ordinal)
             ? null
-            : ended);
+            : result);
 
     private Task<CliProcess> AqAsync(string user, params IEnumerable<string> words) =>
         CliProcess.RunAsync([.. words, .. cluster.Options(user), "--endpoints", cluster.Endpoints]);

@@ -12,42 +12,42 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     [Fact]
     public async Task Users_have_their_permissions_on_every_node()
     {
-        await PrintsAsync("Authentication Status: false\nAuthRevision: 1", "auth", "status");
-        await PrintsAsync("User root created", "user", "add", Root);
-        await PrintsAsync("Role root is granted to user root", "user", "grant-role", "root", "root");
-        await PrintsAsync("Authentication Enabled", "auth", "enable");
-        await FailsAsync("etcdserver: user name is empty. The cluster needs a user: pass --user, or set AQ_USER.", "get", "a");
-        await FailsAsync("The cluster needs a user: pass --user, or set AQ_USER.", "status");
-        await FailsAsync("etcdserver: authentication failed, invalid user ID or password", "get", "a", "--user", "root:wrong");
+        await AssertPrintsAsync("Authentication Status: false\nAuthRevision: 1", "auth", "status");
+        await AssertPrintsAsync("User root created", "user", "add", Root);
+        await AssertPrintsAsync("Role root is granted to user root", "user", "grant-role", "root", "root");
+        await AssertPrintsAsync("Authentication Enabled", "auth", "enable");
+        await AssertFailsAsync("etcdserver: user name is empty. The cluster needs a user: pass --user, or set AQ_USER.", "get", "a");
+        await AssertFailsAsync("The cluster needs a user: pass --user, or set AQ_USER.", "status");
+        await AssertFailsAsync("etcdserver: authentication failed, invalid user ID or password", "get", "a", "--user", "root:wrong");
 
-        await PrintsAsync("Role shop created", "role", "add", "shop", "--user", Root);
-        await PrintsAsync("Role shop updated", "role", "grant", "shop", "readwrite", "shop/", "--prefix", "--user", Root);
-        await PrintsAsync("Role shop updated", "role", "grant", "shop", "read", "settings", "--user", Root);
-        await PrintsAsync(
+        await AssertPrintsAsync("Role shop created", "role", "add", "shop", "--user", Root);
+        await AssertPrintsAsync("Role shop updated", "role", "grant", "shop", "readwrite", "shop/", "--prefix", "--user", Root);
+        await AssertPrintsAsync("Role shop updated", "role", "grant", "shop", "read", "settings", "--user", Root);
+        await AssertPrintsAsync(
             "Role shop\nKV Read:\n\tsettings\n\t[shop/, shop0) (prefix shop/)\nKV Write:\n\t[shop/, shop0) (prefix shop/)",
             "role", "show", "shop", "--user", Root);
-        await PrintsAsync("User alice created", "user", "add", Alice, "--user", Root);
-        await PrintsAsync("Role shop is granted to user alice", "user", "grant-role", "alice", "shop", "--user", Root);
-        await PrintsAsync("alice\nroot", "user", "list", "--user", Root);
-        await PrintsAsync("User: alice\nRoles: shop", "user", "show", "alice", "--user", Alice);
+        await AssertPrintsAsync("User alice created", "user", "add", Alice, "--user", Root);
+        await AssertPrintsAsync("Role shop is granted to user alice", "user", "grant-role", "alice", "shop", "--user", Root);
+        await AssertPrintsAsync("alice\nroot", "user", "list", "--user", Root);
+        await AssertPrintsAsync("User: alice\nRoles: shop", "user", "show", "alice", "--user", Alice);
 
         foreach (var node in _cluster.Nodes)
         {
-            await PrintsAsync("OK", "put", "shop/color", "red", "--user", Alice, "--endpoints", node.ClientAddress);
-            await PrintsAsync("shop/color\nred", "get", "shop/color", "--user", Alice, "--endpoints", node.ClientAddress);
-            await FailsAsync("etcdserver: permission denied", "put", "settings", "x", "--user", Alice, "--endpoints", node.ClientAddress);
-            await FailsAsync("etcdserver: permission denied", "compact", "2", "--user", Alice, "--endpoints", node.ClientAddress);
+            await AssertPrintsAsync("OK", "put", "shop/color", "red", "--user", Alice, "--endpoints", node.ClientAddress);
+            await AssertPrintsAsync("shop/color\nred", "get", "shop/color", "--user", Alice, "--endpoints", node.ClientAddress);
+            await AssertFailsAsync("etcdserver: permission denied", "put", "settings", "x", "--user", Alice, "--endpoints", node.ClientAddress);
+            await AssertFailsAsync("etcdserver: permission denied", "compact", "2", "--user", Alice, "--endpoints", node.ClientAddress);
         }
 
-        await RenewsWithOneLoginAsync(_cluster.Nodes[0]);
-        await PrintsAsync(
+        await AssertRenewsWithOneLoginAsync(_cluster.Nodes[0]);
+        await AssertPrintsAsync(
             "Permission of range [shop/, shop0) is revoked from role shop",
             "role", "revoke", "shop", "shop/", "--prefix", "--user", Root);
-        await FailsAsync("etcdserver: permission denied", "get", "shop/color", "--user", Alice);
-        await PrintsAsync("Password updated", "user", "password", "alice:new", "--user", Root);
-        await FailsAsync("authentication failed", "get", "settings", "--user", Alice);
-        await PrintsAsync("Authentication Disabled", "auth", "disable", "--user", Root);
-        await PrintsAsync("OK", "put", "settings", "x");
+        await AssertFailsAsync("etcdserver: permission denied", "get", "shop/color", "--user", Alice);
+        await AssertPrintsAsync("Password updated", "user", "password", "alice:new", "--user", Root);
+        await AssertFailsAsync("authentication failed", "get", "settings", "--user", Alice);
+        await AssertPrintsAsync("Authentication Disabled", "auth", "disable", "--user", Root);
+        await AssertPrintsAsync("OK", "put", "settings", "x");
 
         // Passwords are never stored.
         var files = _cluster.Nodes.SelectMany(node => Directory.EnumerateFiles(node.DataDirectory, "*", SearchOption.AllDirectories));
@@ -61,7 +61,7 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     /// <summary>If the command logged in for each renewal, it would also prompt for the password each time.</summary>
-    private static async Task RenewsWithOneLoginAsync(RealNode node)
+    private static async Task AssertRenewsWithOneLoginAsync(RealNode node)
     {
         string[] options = ["--user", Alice, "--endpoints", node.ClientAddress];
         (await CliProcess.RunAsync(["lease", "grant", "9s", "--id", "a1", .. options])).ExitCode.ShouldBe(0);
@@ -84,14 +84,14 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private async Task<CliProcess> RunAsync(string[] arguments) =>
         await CliProcess.RunAsync(arguments.Contains("--endpoints") ? arguments : [.. arguments, "--endpoints", _cluster.Endpoints]);
 
-    private async Task PrintsAsync(string output, params string[] arguments)
+    private async Task AssertPrintsAsync(string output, params string[] arguments)
     {
         var process = await RunAsync(arguments);
         process.ExitCode.ShouldBe(0, process.ToString());
         process.Output.ShouldBe(output);
     }
 
-    private async Task FailsAsync(string error, params string[] arguments)
+    private async Task AssertFailsAsync(string error, params string[] arguments)
     {
         var process = await RunAsync(arguments);
         process.ExitCode.ShouldBe(1, process.ToString());

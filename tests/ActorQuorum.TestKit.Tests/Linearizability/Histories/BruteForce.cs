@@ -11,16 +11,16 @@ internal static class BruteForce
         Model<TState, TInput, TOutput> model, IReadOnlyList<Operation<TInput, TOutput>> history)
         where TInput : notnull
     {
-        return Extends(model.Initial, [.. history]);
+        return CanComplete(model.Initial, [.. history]);
 
-        bool Extends(TState state, List<Operation<TInput, TOutput>> left)
+        bool CanComplete(TState state, List<Operation<TInput, TOutput>> remaining)
         {
-            if (left.TrueForAll(o => o.ReturnTime is null)) return true;
-            foreach (var next in left)
+            if (remaining.TrueForAll(o => o.ReturnTime is null)) return true;
+            foreach (var next in remaining)
             {
-                if (left.Exists(o => o.ReturnTime < next.CallTime)) continue;
+                if (remaining.Exists(o => o.ReturnTime < next.CallTime)) continue;
                 var (isLegal, after) = model.Step(state, next.Input, next.Outcome);
-                if (isLegal && Extends(after, [.. left.Where(o => !ReferenceEquals(o, next))])) return true;
+                if (isLegal && CanComplete(after, [.. remaining.Where(o => !ReferenceEquals(o, next))])) return true;
             }
 
             return false;

@@ -23,7 +23,7 @@ internal static partial class RecordedHistories
             var value = line.Groups["value"].Value;
             if (line.Groups["type"].Value == "invoke")
             {
-                var input = RegisterInputOf(line.Groups["operation"].Value, value);
+                var input = ParseRegisterInput(line.Groups["operation"].Value, value);
                 running.Add(client, (recorder.Call(client, input), input));
                 continue;
             }
@@ -65,7 +65,7 @@ internal static partial class RecordedHistories
         return recorder.History;
     }
 
-    private static RegisterInput RegisterInputOf(string operation, string value) => operation switch
+    private static RegisterInput ParseRegisterInput(string operation, string value) => operation switch
     {
         "read" => RegisterInput.Read,
         "write" => RegisterInput.Write(Number(value)),

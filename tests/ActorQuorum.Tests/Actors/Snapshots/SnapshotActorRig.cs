@@ -56,20 +56,20 @@ internal sealed class SnapshotActorRig
     public void Tell(object message) => _rig.Tell(Context.Snapshots, message);
 
     /// <summary>Returns the bytes of a snapshot and the offer that a leader in term 4 sends for it.</summary>
-    public static (SnapshotOffer Offer, byte[] Bytes) Sendable()
+    public static (SnapshotOffer Offer, byte[] Bytes) CreateOfferedSnapshot()
     {
         var leader = new SnapshotActorRig();
-        var kept = leader.Keep();
+        var snapshot = leader.StoreSnapshot();
         leader.Tell(new SendSnapshot(Second, 4, 9));
-        leader.Pass(TimeSpan.FromSeconds(1));
-        return (leader.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First(), leader.Disk.Bytes(kept.Path));
+        leader.Advance(TimeSpan.FromSeconds(1));
+        return (leader.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First(), leader.Disk.Bytes(snapshot.Path));
     }
 
     public static SnapshotChunk Chunk(ulong transfer, long offset, byte[] bytes) =>
-        new(transfer, offset, SnapshotChunks.CrcOf(offset, bytes), bytes);
+        new(transfer, offset, SnapshotChunks.ComputeCrc(offset, bytes), bytes);
 
     /// <summary>Writes a snapshot up to entry 9 directly to disk, bypassing the actor.</summary>
-    public SnapshotFile Keep() => SnapshotRig.Take(Snapshots, SnapshotRig.Head(9), SnapshotRig.Store(9));
+    public SnapshotFile StoreSnapshot() => SnapshotRig.Take(Snapshots, SnapshotRig.Head(9), SnapshotRig.Store(9));
 
     public void Take(long index, int puts = 9) => Tell(new TakeSnapshot(SnapshotRig.Store(puts).Capture(), SnapshotRig.Metadata(index)));
 
@@ -82,45 +82,45 @@ internal sealed class SnapshotActorRig
         Tell(SnapshotTick.Instance);
     }
 
-    public void Hear(MemberId from, SnapshotMessage message) => Tell(new FromPeer(from, message));
+    public void Receive(MemberId from, SnapshotMessage message) => Tell(new FromPeer(from, message));
 
     public SnapshotProgress Ask(MemberId from, SnapshotMessage message)
     {
-        Hear(from, message);
+        Receive(from, message);
         var (to, answer) = TakeSent().ShouldHaveSingleItem();
         to.ShouldBe(from);
         return answer.ShouldBeOfType<SnapshotProgress>();
     }
 
     /// <summary>Advances the time in steps, with a tick after each one.</summary>
-    public void Pass(TimeSpan time)
+    public void Advance(TimeSpan time)
     {
         var step = TimeSpan.FromMilliseconds(50);
-        for (var passed = TimeSpan.Zero; passed < time; passed += step)
+        for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += step)
         {
-            _rig.Pass(step);
+            _rig.Advance(step);
             Tell(SnapshotTick.Instance);
         }
     }
 
     private sealed class DiskThread : IDiskThread
     {
-        private Action? _held;
+        private Action? _pendingWork;
 
         public bool IsHeld { get; set; }
 
         public void Run(Action write, Action flush, Action done)
         {
-            _held = write + flush + done;
+            _pendingWork = write + flush + done;
             if (!IsHeld) Release();
         }
 
         public void Release()
         {
             IsHeld = false;
-            var held = _held;
-            _held = null;
-            held?.Invoke();
+            var work = _pendingWork;
+            _pendingWork = null;
+            work?.Invoke();
         }
     }
 }

@@ -42,12 +42,12 @@ public sealed class SnapshotActorTests
     [Fact]
     public void A_withdrawn_transfer_sends_no_more_messages()
     {
-        Keep();
+        StoreSnapshot();
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 9));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldNotBeEmpty();
         _rig.Tell(new WithdrawSnapshot(SnapshotActorRig.Second));
-        _rig.Pass(TimeSpan.FromSeconds(20));
+        _rig.Advance(TimeSpan.FromSeconds(20));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Election.ShouldBeEmpty("the core no longer waits for the transfer");
         _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
@@ -56,20 +56,20 @@ public sealed class SnapshotActorTests
     [Fact]
     public void A_withdrawn_transfer_does_not_start()
     {
-        Keep();
+        StoreSnapshot();
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 9));
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Third, 4, 9));
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Fourth, 4, 9));
         _rig.Tell(new WithdrawSnapshot(SnapshotActorRig.Fourth));
         _rig.Tell(new WithdrawSnapshot(SnapshotActorRig.Second));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldNotContain(sent => sent.To == SnapshotActorRig.Fourth);
     }
 
     [Fact]
     public void An_installed_snapshot_is_not_transferred_again()
     {
-        var (offer, bytes) = SnapshotActorRig.Sendable();
+        var (offer, bytes) = SnapshotActorRig.CreateOfferedSnapshot();
         _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Wanted);
         _rig.Ask(SnapshotActorRig.Second, SnapshotActorRig.Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         _rig.Ask(SnapshotActorRig.Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived, "the core has not accepted the snapshot yet");
@@ -82,21 +82,21 @@ public sealed class SnapshotActorTests
     [Fact]
     public void A_sender_repeats_its_offer_when_the_last_answer_is_missing()
     {
-        Keep();
+        StoreSnapshot();
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 9));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         var offer = _rig.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First();
-        _rig.Hear(SnapshotActorRig.Second, new SnapshotProgress(offer.Transfer, offer.SizeBytes, SnapshotReceipt.Wanted));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Receive(SnapshotActorRig.Second, new SnapshotProgress(offer.Transfer, offer.SizeBytes, SnapshotReceipt.Wanted));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldContain(sent => sent.Message is SnapshotOffer);
     }
 
     [Fact]
     public void A_fresh_snapshot_is_taken_when_the_newest_one_is_too_old()
     {
-        Keep();
+        StoreSnapshot();
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 20));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Storage.ShouldBe([SnapshotRequested.Instance]);
         _rig.HoldDisk();
@@ -104,14 +104,14 @@ public sealed class SnapshotActorTests
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Third, 4, 20));
         _rig.Storage.OfType<SnapshotRequested>().Count().ShouldBe(1, "both followers can use the snapshot that is being written");
         _rig.ReleaseDisk();
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First().Index.ShouldBe(21);
     }
 
     [Fact]
     public void A_follower_that_needs_another_snapshot_is_logged_with_advice()
     {
-        Keep();
+        StoreSnapshot();
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 9));
         _rig.Log.Warnings.ShouldBeEmpty("the first snapshot needs no warning");
         _rig.Tell(new SendSnapshot(SnapshotActorRig.Second, 4, 9, OutgrewRetention: true));
@@ -120,7 +120,7 @@ public sealed class SnapshotActorTests
         warning.ShouldContain("raise snapshot.held-entries and snapshot.held-size, or snapshot.rate");
     }
 
-    private void Keep() => _rig.Keep();
+    private void StoreSnapshot() => _rig.StoreSnapshot();
 
     private static SnapshotOffer Offer(ulong transfer, long term) => new(transfer, term, 9, 3, 100);
 

@@ -13,7 +13,7 @@ public sealed class SnapshotExportTests
     [Fact]
     public void Waiting_callers_share_one_fresh_snapshot()
     {
-        var callers = Ask(3);
+        var callers = RequestExport(3);
         _rig.Storage.ShouldContain(SnapshotRequested.Instance);
         _rig.Take(9);
         foreach (var caller in callers) caller.Export!.Head.Index.ShouldBe(9);
@@ -23,10 +23,10 @@ public sealed class SnapshotExportTests
     [Fact]
     public void A_caller_that_arrives_during_a_snapshot_gets_the_next_snapshot()
     {
-        var first = Ask();
+        var first = RequestExport();
         _rig.HoldDisk();
         _rig.Take(9);
-        var late = Ask();
+        var late = RequestExport();
         _rig.ReleaseDisk();
         first.Export.ShouldNotBeNull();
         late.Export.ShouldBeNull("the snapshot began before the request");
@@ -37,33 +37,33 @@ public sealed class SnapshotExportTests
     [Fact]
     public void Too_many_callers_are_refused()
     {
-        var reading = Ask(5);
+        var reading = RequestExport(5);
         _rig.HoldDisk();
         _rig.Take(9);
-        var waiting = Ask(MaxCallers - 5);
-        var refused = Ask();
+        var waiting = RequestExport(MaxCallers - 5);
+        var refused = RequestExport();
         refused.Error.ShouldBe(QuorumError.Overloaded);
-        refused.Why!.ShouldContain("overloaded: 16 callers are already exporting a snapshot of n1");
+        refused.Message!.ShouldContain("overloaded: 16 callers are already exporting a snapshot of n1");
         _rig.ReleaseDisk();
-        Ask().Error.ShouldBe(QuorumError.Overloaded, "a caller that reads a snapshot counts too");
+        RequestExport().Error.ShouldBe(QuorumError.Overloaded, "a caller that reads a snapshot counts too");
 
         reading[0].Export!.Dispose();
         _rig.Tell(SnapshotTick.Instance);
-        Ask().Error.ShouldBeNull();
-        Ask().Error.ShouldBe(QuorumError.Overloaded);
-        _rig.Tell(new ForgetExport(waiting[0].Request));
-        Ask().Error.ShouldBeNull("one caller has finished");
+        RequestExport().Error.ShouldBeNull();
+        RequestExport().Error.ShouldBe(QuorumError.Overloaded);
+        _rig.Tell(new CancelExport(waiting[0].Request));
+        RequestExport().Error.ShouldBeNull("one caller has finished");
     }
 
     [Fact]
     public void A_caller_that_gives_up_makes_room_for_another()
     {
-        var callers = Ask(MaxCallers);
+        var callers = RequestExport(MaxCallers);
         _rig.HoldDisk();
         _rig.Take(9);
-        _rig.Tell(new ForgetExport(callers[3].Request));
-        Ask().Error.ShouldBeNull();
-        Ask().Error.ShouldBe(QuorumError.Overloaded);
+        _rig.Tell(new CancelExport(callers[3].Request));
+        RequestExport().Error.ShouldBeNull();
+        RequestExport().Error.ShouldBe(QuorumError.Overloaded);
         _rig.ReleaseDisk();
         callers[3].Export.ShouldBeNull("no caller is left to dispose of it");
         callers[4].Export.ShouldNotBeNull();
@@ -72,47 +72,47 @@ public sealed class SnapshotExportTests
     [Fact]
     public void Callers_keep_at_most_two_old_snapshots()
     {
-        var first = Ask();
+        var first = RequestExport();
         _rig.Take(9);
-        var second = Ask();
+        var second = RequestExport();
         _rig.Take(10);
         _rig.Take(11);
         _rig.Files.Count.ShouldBe(3, "two snapshots with readers, and the newest one");
-        var refused = Ask();
+        var refused = RequestExport();
         refused.Error.ShouldBe(QuorumError.Overloaded);
-        refused.Why!.ShouldContain("2 snapshots of n1 are being read");
+        refused.Message!.ShouldContain("2 snapshots of n1 are being read");
         first.Export!.Dispose();
         _rig.Tell(SnapshotTick.Instance);
         _rig.Files.Count.ShouldBe(2);
-        Ask(3).ShouldAllBe(caller => caller.Error == null);
+        RequestExport(3).ShouldAllBe(caller => caller.Error == null);
         _rig.Take(12);
-        Ask().Error.ShouldBe(QuorumError.Overloaded, "the three callers read the second snapshot");
+        RequestExport().Error.ShouldBe(QuorumError.Overloaded, "the three callers read the second snapshot");
         second.Export!.Dispose();
         _rig.Tell(SnapshotTick.Instance);
-        Ask().Error.ShouldBeNull();
+        RequestExport().Error.ShouldBeNull();
     }
 
     [Fact]
     public void A_snapshot_in_progress_counts_towards_the_limit()
     {
-        Ask();
+        RequestExport();
         _rig.Take(9);
-        Ask();
+        RequestExport();
         _rig.HoldDisk();
         _rig.Take(10);
-        Ask().Error.ShouldBe(QuorumError.Overloaded);
+        RequestExport().Error.ShouldBe(QuorumError.Overloaded);
     }
 
     [Fact]
     public void The_export_of_an_old_snapshot_is_cancelled_when_the_disk_is_full()
     {
-        var slow = Ask();
+        var slow = RequestExport();
         _rig.Take(9);
         _rig.Take(10);
-        slow.Export!.CutOff.IsCancellationRequested.ShouldBeFalse("both snapshots fit");
+        slow.Export!.Aborted.IsCancellationRequested.ShouldBeFalse("both snapshots fit");
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 2000;
         _rig.Take(11);
-        slow.Export.CutOff.IsCancellationRequested.ShouldBeTrue();
+        slow.Export.Aborted.IsCancellationRequested.ShouldBeTrue();
         Should.Throw<QuorumException>(() => slow.Export.Read(0, new byte[8])).Error.ShouldBe(QuorumError.NoSpace);
         _rig.Log.Warnings.ShouldContain(
             line => line.Contains("cancels the export of its snapshot up to entry 9", StringComparison.Ordinal));
@@ -124,46 +124,46 @@ public sealed class SnapshotExportTests
     [Fact]
     public void The_export_of_an_old_snapshot_is_cancelled_when_the_log_needs_its_reserve()
     {
-        var slow = Ask();
+        var slow = RequestExport();
         _rig.Take(9);
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 999;
-        _rig.Pass(TimeSpan.FromSeconds(2));
-        slow.Export!.CutOff.IsCancellationRequested.ShouldBeFalse("the newest snapshot is always kept");
+        _rig.Advance(TimeSpan.FromSeconds(2));
+        slow.Export!.Aborted.IsCancellationRequested.ShouldBeFalse("the newest snapshot is always kept");
         _rig.Disk.CapacityBytes = long.MaxValue;
         _rig.Take(10);
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 1000;
-        _rig.Pass(TimeSpan.FromSeconds(2));
-        slow.Export.CutOff.IsCancellationRequested.ShouldBeFalse("the reserve is free");
+        _rig.Advance(TimeSpan.FromSeconds(2));
+        slow.Export.Aborted.IsCancellationRequested.ShouldBeFalse("the reserve is free");
         _rig.Disk.CapacityBytes--;
         _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
-        _rig.Pass(TimeSpan.FromSeconds(2));
-        slow.Export.CutOff.IsCancellationRequested.ShouldBeTrue();
+        _rig.Advance(TimeSpan.FromSeconds(2));
+        slow.Export.Aborted.IsCancellationRequested.ShouldBeTrue();
     }
 
     [Fact]
     public void A_request_for_a_snapshot_times_out_on_an_empty_node()
     {
-        var caller = Ask();
+        var caller = RequestExport();
         _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
-        _rig.Pass(TimeSpan.FromSeconds(9));
+        _rig.Advance(TimeSpan.FromSeconds(9));
         caller.Error.ShouldBeNull();
-        _rig.Pass(TimeSpan.FromSeconds(2));
+        _rig.Advance(TimeSpan.FromSeconds(2));
         caller.Error.ShouldBe(QuorumError.TimedOut);
-        caller.Why!.ShouldContain("n1 has not applied any entries yet");
+        caller.Message!.ShouldContain("n1 has not applied any entries yet");
         _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
     }
 
     [Fact]
     public void A_slow_snapshot_does_not_time_out_its_callers()
     {
-        var first = Ask();
+        var first = RequestExport();
         _rig.HoldDisk();
         _rig.Take(9);
-        var next = Ask();
-        _rig.Pass(TimeSpan.FromSeconds(30));
+        var next = RequestExport();
+        _rig.Advance(TimeSpan.FromSeconds(30));
         _rig.ReleaseDisk();
         first.Export.ShouldNotBeNull();
-        _rig.Pass(TimeSpan.FromSeconds(9));
+        _rig.Advance(TimeSpan.FromSeconds(9));
         _rig.Take(10);
         next.Export.ShouldNotBeNull();
     }
@@ -171,25 +171,25 @@ public sealed class SnapshotExportTests
     [Fact]
     public void Waiting_callers_learn_that_the_disk_is_full()
     {
-        var caller = Ask();
+        var caller = RequestExport();
         _rig.Disk.CapacityBytes = 0;
         _rig.Take(9);
         caller.Error.ShouldBe(QuorumError.NoSpace);
-        caller.Why!.ShouldContain("because 1000 bytes are reserved");
+        caller.Message!.ShouldContain("because 1000 bytes are reserved");
     }
 
-    private Caller Ask()
+    private Caller RequestExport()
     {
         var caller = new Caller();
         _rig.Tell(new ExportSnapshot(caller.Request));
         return caller;
     }
 
-    private Caller[] Ask(int count) => [.. Enumerable.Range(0, count).Select(_ => Ask())];
+    private Caller[] RequestExport(int count) => [.. Enumerable.Range(0, count).Select(_ => RequestExport())];
 
     private sealed class Caller
     {
-        public Caller() => Request = new(export => Export = export, (error, why) => (Error, Why) = (error, why));
+        public Caller() => Request = new(export => Export = export, (error, message) => (Error, Message) = (error, message));
 
         public ExportRequest Request { get; }
 
@@ -197,6 +197,6 @@ public sealed class SnapshotExportTests
 
         public QuorumError? Error { get; private set; }
 
-        public string? Why { get; private set; }
+        public string? Message { get; private set; }
     }
 }

@@ -34,7 +34,7 @@ public sealed class SnapshotReceivingTests
         _rig.Disk.CapacityBytes = 5000;
         _rig.Ask(Second, Offer(4000));
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[3000]));
-        _rig.Pass(TimeSpan.FromSeconds(31));
+        _rig.Advance(TimeSpan.FromSeconds(31));
         _rig.Ask(Second, Offer(4000)).Offset.ShouldBe(3000);
     }
 
@@ -54,17 +54,17 @@ public sealed class SnapshotReceivingTests
     [Fact]
     public void Unexpected_chunks_are_ignored()
     {
-        _rig.Hear(Second, Chunk(Transfer, 0, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.Files.ShouldBeEmpty();
         _rig.Ask(Second, Offer(100));
-        _rig.Hear(Third, Chunk(Transfer, 0, new byte[10]));
-        _rig.Hear(Second, Chunk(Transfer + 1, 0, new byte[10]));
-        _rig.Hear(Second, Chunk(Transfer, 10, new byte[10]));
-        _rig.Hear(Second, Chunk(Transfer, 0, []));
-        _rig.Hear(Second, Chunk(Transfer, 0, new byte[101]));
+        _rig.Receive(Third, Chunk(Transfer, 0, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer + 1, 0, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer, 10, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer, 0, []));
+        _rig.Receive(Second, Chunk(Transfer, 0, new byte[101]));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Disk.FilesUnder(SnapshotRig.Directory).ShouldHaveSingleItem().Length.ShouldBe(0);
-        _rig.Hear(Second, Chunk(Transfer, 0, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.TakeSent().ShouldHaveSingleItem();
     }
 
@@ -108,7 +108,7 @@ public sealed class SnapshotReceivingTests
     [Fact]
     public void A_snapshot_that_differs_from_its_offer_is_refused()
     {
-        var (offer, bytes) = Sendable();
+        var (offer, bytes) = CreateOfferedSnapshot();
         _rig.Ask(Second, offer with { Index = 8 });
         var answer = _rig.Ask(Second, Chunk(offer.Transfer, 0, bytes));
         answer.Receipt.ShouldBe(SnapshotReceipt.Damaged);
@@ -121,10 +121,10 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Second, Offer(100) with { Term = 9 });
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
-        _rig.Pass(TimeSpan.FromSeconds(29));
+        _rig.Advance(TimeSpan.FromSeconds(29));
         _rig.Ask(Third, Offer(50, Transfer + 1) with { Term = 8 }).Receipt
             .ShouldBe(SnapshotReceipt.Refused, "the first transfer has not timed out yet");
-        _rig.Pass(TimeSpan.FromSeconds(2));
+        _rig.Advance(TimeSpan.FromSeconds(2));
         _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
         _rig.Log.Infos.ShouldContain(line =>
             line.Contains("is no longer receiving the snapshot", StringComparison.Ordinal)
@@ -140,7 +140,7 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.Take(9);
         _rig.Files.Count.ShouldBe(2, "the transfer can still continue");
-        _rig.Pass(TimeSpan.FromSeconds(31));
+        _rig.Advance(TimeSpan.FromSeconds(31));
         _rig.Take(10);
         _rig.Files.ShouldHaveSingleItem().ShouldEndWith(".snap");
     }
@@ -151,9 +151,9 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Second, Offer(100));
         for (var offset = 0; offset < 50; offset += 10)
         {
-            _rig.Pass(TimeSpan.FromSeconds(20));
+            _rig.Advance(TimeSpan.FromSeconds(20));
             _rig.Ask(Second, Chunk(Transfer, offset, new byte[10])).Offset.ShouldBe(offset + 10);
-            _rig.Pass(TimeSpan.FromSeconds(20));
+            _rig.Advance(TimeSpan.FromSeconds(20));
             _rig.Ask(Second, Offer(100)).Offset.ShouldBe(offset + 10);
         }
 
@@ -164,12 +164,12 @@ public sealed class SnapshotReceivingTests
     [Fact]
     public void A_snapshot_completed_before_a_restart_is_flushed_first()
     {
-        var (offer, bytes) = Sendable();
-        using (var part = _rig.Disk.Open(_rig.Snapshots.PartOf(offer.Transfer), create: true)) part.Append(bytes);
+        var (offer, bytes) = CreateOfferedSnapshot();
+        using (var part = _rig.Disk.Open(_rig.Snapshots.GetPartPath(offer.Transfer), create: true)) part.Append(bytes);
         _rig.Ask(Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         _rig.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
         _rig.Disk.Crash(CrashMode.LoseUnsynced);
-        _rig.Disk.Bytes(_rig.Snapshots.PathOf(9)).ShouldBe(bytes);
+        _rig.Disk.Bytes(_rig.Snapshots.GetPath(9)).ShouldBe(bytes);
     }
 
     /// <summary>
@@ -179,10 +179,10 @@ public sealed class SnapshotReceivingTests
     [Fact]
     public void After_a_failed_flush_a_snapshot_is_received_again_from_the_start()
     {
-        var (offer, bytes) = Sendable();
+        var (offer, bytes) = CreateOfferedSnapshot();
         _rig.Ask(Second, offer);
         _rig.Disk.FailNextFlush();
-        Should.Throw<IOException>(() => _rig.Hear(Second, Chunk(offer.Transfer, 0, bytes))).Message.ShouldContain("Flushing");
+        Should.Throw<IOException>(() => _rig.Receive(Second, Chunk(offer.Transfer, 0, bytes))).Message.ShouldContain("Flushing");
         _rig.Disk.Crash(CrashMode.ProcessOnly);
 
         var next = new SnapshotActorRig(disk: _rig.Disk);
@@ -190,7 +190,7 @@ public sealed class SnapshotReceivingTests
         next.Ask(Second, Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         next.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
         next.Disk.Crash(CrashMode.LoseUnsynced);
-        next.Disk.Bytes(next.Snapshots.PathOf(9)).ShouldBe(bytes);
+        next.Disk.Bytes(next.Snapshots.GetPath(9)).ShouldBe(bytes);
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Second, Offer(100));
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[10]));
         _rig.Ask(Third, Offer(100) with { Term = 5 }).Offset.ShouldBe(10);
-        _rig.Hear(Second, Chunk(Transfer, 10, new byte[10]));
+        _rig.Receive(Second, Chunk(Transfer, 10, new byte[10]));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Ask(Third, Chunk(Transfer, 10, new byte[10])).Offset.ShouldBe(20);
     }

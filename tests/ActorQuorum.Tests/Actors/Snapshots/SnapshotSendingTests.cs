@@ -17,12 +17,12 @@ public sealed class SnapshotSendingTests
     {
         var offer = Begin();
         _rig.HoldDisk();
-        Say(offer, 0);
+        Acknowledge(offer, 0);
         _rig.Tell(new WithdrawSnapshot(Second));
         _rig.Take(12);
         _rig.TakeSent();
         _rig.ReleaseDisk();
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Files.ShouldHaveSingleItem("the snapshot is no longer kept for the transfer").ShouldContain("12");
     }
@@ -32,12 +32,12 @@ public sealed class SnapshotSendingTests
     public void At_most_256_KiB_are_sent_without_an_answer()
     {
         _rig.Take(9, puts: 20_000);
-        var offer = Begin(keep: false);
+        var offer = Begin(storeSnapshot: false);
         offer.SizeBytes.ShouldBeGreaterThan(512 << 10);
-        Say(offer, 0);
-        _rig.Pass(TimeSpan.FromSeconds(0.2));
+        Acknowledge(offer, 0);
+        _rig.Advance(TimeSpan.FromSeconds(0.2));
         SentBytes().ShouldBe(256 << 10);
-        Say(offer, 64 << 10);
+        Acknowledge(offer, 64 << 10);
         SentBytes().ShouldBe(64 << 10);
 
         int SentBytes() => _rig.TakeSent().Sum(sent => ((SnapshotChunk)sent.Message).Bytes.Length);
@@ -49,21 +49,21 @@ public sealed class SnapshotSendingTests
         var offer = Begin();
         for (var second = 0; second < 59; second++)
         {
-            Say(offer, 0);
-            _rig.Pass(TimeSpan.FromSeconds(1));
+            Acknowledge(offer, 0);
+            _rig.Advance(TimeSpan.FromSeconds(1));
         }
 
         Failures.ShouldBe(0);
-        Say(offer, 10);
+        Acknowledge(offer, 10);
         for (var second = 0; second < 59; second++)
         {
-            Say(offer, 10);
-            _rig.Pass(TimeSpan.FromSeconds(1));
+            Acknowledge(offer, 10);
+            _rig.Advance(TimeSpan.FromSeconds(1));
         }
 
         Failures.ShouldBe(0, "the transfer made progress");
-        Say(offer, 10);
-        _rig.Pass(TimeSpan.FromSeconds(2));
+        Acknowledge(offer, 10);
+        _rig.Advance(TimeSpan.FromSeconds(2));
         Failures.ShouldBe(1);
         _rig.Log.Warnings.ShouldContain(line => line.Contains("no progress after byte 10", StringComparison.Ordinal));
     }
@@ -72,12 +72,12 @@ public sealed class SnapshotSendingTests
     public void A_follower_gets_limited_time_to_read_a_complete_snapshot()
     {
         _rig.Take(9, puts: 20_000);
-        var offer = Begin(keep: false);
+        var offer = Begin(storeSnapshot: false);
         var extra = TimeSpan.FromSeconds(offer.SizeBytes / (double)(1 << 20));
         extra.ShouldBeGreaterThan(TimeSpan.FromSeconds(0.5));
-        Repeat(TimeSpan.FromSeconds(60.5), () => Say(offer, offer.SizeBytes));
+        Repeat(TimeSpan.FromSeconds(60.5), () => Acknowledge(offer, offer.SizeBytes));
         Failures.ShouldBe(0);
-        Repeat(extra, () => Say(offer, offer.SizeBytes));
+        Repeat(extra, () => Acknowledge(offer, offer.SizeBytes));
         Failures.ShouldBe(1);
     }
 
@@ -85,14 +85,14 @@ public sealed class SnapshotSendingTests
     public void A_transfer_fails_when_the_follower_keeps_losing_data()
     {
         var offer = Begin();
-        Say(offer, 0);
-        Say(offer, 10);
+        Acknowledge(offer, 0);
+        Acknowledge(offer, 10);
         for (var loss = 0; loss < 5; loss++)
         {
             Failures.ShouldBe(0);
-            _rig.Pass(TimeSpan.FromSeconds(1));
-            Say(offer, 0);
-            Say(offer, 10);
+            _rig.Advance(TimeSpan.FromSeconds(1));
+            Acknowledge(offer, 0);
+            Acknowledge(offer, 10);
         }
 
         Failures.ShouldBe(1);
@@ -102,20 +102,20 @@ public sealed class SnapshotSendingTests
     [Fact]
     public void Impossible_answers_are_ignored()
     {
-        _rig.Keep();
+        _rig.StoreSnapshot();
         _rig.HoldDisk();
         _rig.Tell(new SendSnapshot(Second, 4, 9));
-        _rig.Hear(Second, new SnapshotProgress(0, 0, SnapshotReceipt.Arrived));
+        _rig.Receive(Second, new SnapshotProgress(0, 0, SnapshotReceipt.Arrived));
         _rig.Election.ShouldBeEmpty("no snapshot was offered");
         _rig.ReleaseDisk();
-        _rig.Pass(TimeSpan.FromSeconds(1));
-        var offer = Offered();
-        Say(offer with { Transfer = offer.Transfer + 1 }, 0);
-        Say(offer, offer.SizeBytes + 1);
-        _rig.Hear(Third, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Wanted));
-        _rig.Pass(TimeSpan.FromSeconds(1));
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        var offer = TakeOffer();
+        Acknowledge(offer with { Transfer = offer.Transfer + 1 }, 0);
+        Acknowledge(offer, offer.SizeBytes + 1);
+        _rig.Receive(Third, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Wanted));
+        _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldAllBe(sent => sent.Message is SnapshotOffer);
-        Say(offer, 0);
+        Acknowledge(offer, 0);
         _rig.TakeSent().ShouldHaveSingleItem().Message.ShouldBeOfType<SnapshotChunk>();
     }
 
@@ -123,10 +123,10 @@ public sealed class SnapshotSendingTests
     public void A_snapshot_that_arrives_damaged_twice_is_replaced_by_a_fresh_one()
     {
         var offer = Begin();
-        Spoil(offer);
+        ReportDamaged(offer);
         Failures.ShouldBe(0, "the damage may be in data that the follower already had");
-        _rig.Pass(TimeSpan.FromSeconds(1));
-        Spoil(offer);
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        ReportDamaged(offer);
         Failures.ShouldBe(1);
         _rig.Log.Errors.ShouldHaveSingleItem().ShouldContain("is damaged on disk");
         _rig.Files.ShouldHaveSingleItem("the only snapshot is kept until there is a new one");
@@ -135,8 +135,8 @@ public sealed class SnapshotSendingTests
         _rig.Tell(new SendSnapshot(Second, 4, 9));
         _rig.Storage.OfType<SnapshotRequested>().ShouldHaveSingleItem();
         _rig.Take(9, puts: 8);
-        _rig.Pass(TimeSpan.FromSeconds(1));
-        Offered().Transfer.ShouldNotBe(offer.Transfer);
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        TakeOffer().Transfer.ShouldNotBe(offer.Transfer);
         _rig.Files.ShouldHaveSingleItem();
     }
 
@@ -144,11 +144,11 @@ public sealed class SnapshotSendingTests
     public void Corruption_in_transit_does_not_mark_the_snapshot_as_damaged()
     {
         var offer = Begin();
-        Say(offer, 0);
+        Acknowledge(offer, 0);
         for (var damage = 0; damage < 5; damage++)
         {
-            Say(offer, 10);
-            _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 10, SnapshotReceipt.Damaged, "a checksum does not match"));
+            Acknowledge(offer, 10);
+            _rig.Receive(Second, new SnapshotProgress(offer.Transfer, 10, SnapshotReceipt.Damaged, "a checksum does not match"));
         }
 
         Failures.ShouldBe(1, "a transfer fails after five retries");
@@ -159,41 +159,41 @@ public sealed class SnapshotSendingTests
     public void A_follower_cannot_forge_a_log_line()
     {
         var offer = Begin();
-        _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Damaged, "one\ntwo"));
-        _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Refused, "one\u2028two"));
+        _rig.Receive(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Damaged, "one\ntwo"));
+        _rig.Receive(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Refused, "one\u2028two"));
         _rig.Log.Warnings.Count.ShouldBe(2);
         _rig.Log.Warnings.ShouldAllBe(line => line.Contains("one?two"));
     }
 
     private int Failures => _rig.Election.Count(message => message is SnapshotFailed);
 
-    private SnapshotOffer Begin(bool keep = true)
+    private SnapshotOffer Begin(bool storeSnapshot = true)
     {
-        if (keep) _rig.Keep();
+        if (storeSnapshot) _rig.StoreSnapshot();
         _rig.Tell(new SendSnapshot(Second, 4, 9));
-        _rig.Pass(TimeSpan.FromSeconds(1));
-        return Offered();
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        return TakeOffer();
     }
 
-    private SnapshotOffer Offered() => _rig.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First();
+    private SnapshotOffer TakeOffer() => _rig.TakeSent().Select(sent => sent.Message).OfType<SnapshotOffer>().First();
 
-    private void Say(SnapshotOffer offer, long offset) =>
-        _rig.Hear(Second, new SnapshotProgress(offer.Transfer, offset, SnapshotReceipt.Wanted));
+    private void Acknowledge(SnapshotOffer offer, long offset) =>
+        _rig.Receive(Second, new SnapshotProgress(offer.Transfer, offset, SnapshotReceipt.Wanted));
 
     /// <summary>The member receives the whole snapshot and rejects it.</summary>
-    private void Spoil(SnapshotOffer offer)
+    private void ReportDamaged(SnapshotOffer offer)
     {
-        Say(offer, 0);
-        Say(offer, 10);
-        _rig.Hear(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Damaged, "its SHA-256 does not match"));
+        Acknowledge(offer, 0);
+        Acknowledge(offer, 10);
+        _rig.Receive(Second, new SnapshotProgress(offer.Transfer, 0, SnapshotReceipt.Damaged, "its SHA-256 does not match"));
     }
 
-    private void Repeat(TimeSpan time, Action say)
+    private void Repeat(TimeSpan time, Action action)
     {
-        for (var passed = TimeSpan.Zero; passed < time; passed += TimeSpan.FromSeconds(0.5))
+        for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += TimeSpan.FromSeconds(0.5))
         {
-            say();
-            _rig.Pass(TimeSpan.FromSeconds(0.5));
+            action();
+            _rig.Advance(TimeSpan.FromSeconds(0.5));
         }
     }
 }

@@ -24,7 +24,7 @@ public sealed class AkkaSectionTests : IDisposable
     [Fact]
     public void The_akka_section_overrides_the_settings_of_the_node()
     {
-        var config = SystemOf(Load("akka { loglevel = INFO, remote { retry-gate-closed-for = 1s } }"));
+        var config = CreateSystemConfig(Load("akka { loglevel = INFO, remote { retry-gate-closed-for = 1s } }"));
         config.GetString("akka.loglevel").ShouldBe("INFO");
         config.GetString("akka.stdout-loglevel").ShouldBe("INFO");
         config.GetTimeSpan("akka.remote.retry-gate-closed-for").ShouldBe(TimeSpan.FromSeconds(1));
@@ -51,7 +51,7 @@ public sealed class AkkaSectionTests : IDisposable
     }
 
     [Fact]
-    public void Without_the_section_the_defaults_apply() => SystemOf(Load("")).GetString("akka.loglevel").ShouldBe("WARNING");
+    public void Without_the_section_the_defaults_apply() => CreateSystemConfig(Load("")).GetString("akka.loglevel").ShouldBe("WARNING");
 
     [Theory]
     [InlineData("akka = on", "akka must be an object")]
@@ -81,7 +81,7 @@ public sealed class AkkaSectionTests : IDisposable
     public void A_setting_that_would_break_the_node_is_refused(string text, string problem) =>
         Should.Throw<InvalidOperationException>(() => NodeSystem.Create(Options(Load(text)))).Message.ShouldContain(problem);
 
-    private static Config SystemOf(Config section) => NodeSystemSettings.Of(Options(section));
+    private static Config CreateSystemConfig(Config section) => NodeSystemSettings.Create(Options(section));
 
     private static NodeSystemOptions Options(Config section) =>
         new() { Address = HostAndPort.Parse("127.0.0.1:7101"), Akka = section, Loggers = NullLoggerFactory.Instance };

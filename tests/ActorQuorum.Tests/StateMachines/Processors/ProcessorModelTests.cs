@@ -17,21 +17,21 @@ public sealed class ProcessorModelTests
     [InlineData(4)]
     public void Two_nodes_that_apply_the_same_commands_match_the_model(int seed)
     {
-        var (one, other) = (new Processing(("script", Play)), new Processing(("script", Play)));
+        var (one, other) = (new ProcessorRig(("script", RunScript)), new ProcessorRig(("script", RunScript)));
         var model = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var random = new Random(seed);
         for (var i = 0; i < Commands; i++)
         {
-            var script = Draw(random);
+            var script = CreateScript(random);
             var draft = new SortedDictionary<string, string>(model, StringComparer.Ordinal);
-            var isKept = PlayModel(script, draft, out var answer);
-            if (isKept) model = draft;
+            var isCommitted = RunModel(script, draft, out var answer);
+            if (isCommitted) model = draft;
 
-            var (result, same) = (one.Run("script", script), other.Run("script", script));
+            var (result, otherResult) = (one.Run("script", script), other.Run("script", script));
 
             (result.Code == 0, result.Error, result.Revision)
-                .ShouldBe((isKept, same.Error, same.Revision), $"seed {seed}, command {i}: {script}");
-            if (isKept) new Bytes(result.Payload).ToString().ShouldBe(answer, $"seed {seed}, command {i}: {script}");
+                .ShouldBe((isCommitted, otherResult.Error, otherResult.Revision), $"seed {seed}, command {i}: {script}");
+            if (isCommitted) new Bytes(result.Payload).ToString().ShouldBe(answer, $"seed {seed}, command {i}: {script}");
         }
 
         one.Digest().ShouldBe(other.Digest());
@@ -41,7 +41,7 @@ public sealed class ProcessorModelTests
     private static string Key(int number) => $"k{number}";
 
     /// <summary>Commands: "p3=x" puts, "d3" deletes, "g3" gets, "r3-7" reads a range, "c" counts, "!" throws.</summary>
-    private static string Draw(Random random) => string.Join(' ', Enumerable.Range(0, random.Next(1, 9)).Select(_ => random.Next(12) switch
+    private static string CreateScript(Random random) => string.Join(' ', Enumerable.Range(0, random.Next(1, 9)).Select(_ => random.Next(12) switch
     {
         < 4 => $"p{random.Next(12)}={random.Next(100)}",
         < 7 => $"d{random.Next(12)}",
@@ -51,7 +51,7 @@ public sealed class ProcessorModelTests
         _ => random.Next(3) == 0 ? "!" : "c",
     }));
 
-    private static Bytes Play(ProcessorTransaction store, Bytes payload)
+    private static Bytes RunScript(ProcessorTransaction store, Bytes payload)
     {
         var answers = new List<string>();
         foreach (var word in payload.ToString().Split(' '))
@@ -75,7 +75,7 @@ public sealed class ProcessorModelTests
         return string.Join(' ', answers);
     }
 
-    private static bool PlayModel(string script, SortedDictionary<string, string> store, out string answer)
+    private static bool RunModel(string script, SortedDictionary<string, string> store, out string answer)
     {
         var answers = new List<string>();
         foreach (var word in script.Split(' '))

@@ -15,9 +15,9 @@ public sealed class ProcessorTests
     [Fact]
     public void A_handler_gets_its_payload_and_its_answer_is_the_result()
     {
-        var processing = new Processing(("greet", (_, payload) => $"hello {payload}"));
+        var rig = new ProcessorRig(("greet", (_, payload) => $"hello {payload}"));
 
-        var result = processing.Run("greet", "world");
+        var result = rig.Run("greet", "world");
 
         (result.Code, result.Error, new Bytes(result.Payload).ToString()).ShouldBe((0, null, "hello world"));
     }
@@ -25,7 +25,7 @@ public sealed class ProcessorTests
     [Fact]
     public void All_writes_of_a_command_have_one_revision_and_are_visible_to_its_reads()
     {
-        var processing = new Processing(("move", (store, _) =>
+        var rig = new ProcessorRig(("move", (store, _) =>
         {
             store.Put("to", store.Get("from")!.Value);
             store.Delete("from").ShouldBeTrue();
@@ -34,20 +34,20 @@ public sealed class ProcessorTests
             store.Revision.ShouldBe(2);
             return string.Join(',', store.Range(StoreRange.All).Select(pair => $"{pair.Key}={pair.Value}"));
         }));
-        processing.Put("from", "gold");
+        rig.Put("from", "gold");
 
-        var result = processing.Run("move");
+        var result = rig.Run("move");
 
         new Bytes(result.Payload).ToString().ShouldBe("to=gold");
         result.Revision.ShouldBe(3);
-        (processing.Value("from"), processing.Value("to")).ShouldBe((null, "gold"));
-        (processing.Value("from", 2), processing.Value("to", 2)).ShouldBe(("gold", null));
+        (rig.Value("from"), rig.Value("to")).ShouldBe((null, "gold"));
+        (rig.Value("from", 2), rig.Value("to", 2)).ShouldBe(("gold", null));
     }
 
     [Fact]
     public void Several_writes_of_a_key_create_one_version()
     {
-        var processing = new Processing(("work", (store, _) =>
+        var rig = new ProcessorRig(("work", (store, _) =>
         {
             for (var i = 0; i < 5; i++) store.Put("many", $"{i}");
             store.Delete("back");
@@ -58,23 +58,23 @@ public sealed class ProcessorTests
             store.Delete("gone");
             return default;
         }));
-        processing.Put("back", "first");
-        processing.Put("gone", "first");
+        rig.Put("back", "first");
+        rig.Put("gone", "first");
 
-        processing.Run("work").Revision.ShouldBe(4);
+        rig.Run("work").Revision.ShouldBe(4);
 
-        var many = processing.Find("many")!;
+        var many = rig.Find("many")!;
         (many.Value.ToStringUtf8(), many.Version, many.CreateRevision, many.ModRevision).ShouldBe(("4", 1, 4, 4));
-        var back = processing.Find("back")!;
+        var back = rig.Find("back")!;
         (back.Value.ToStringUtf8(), back.Version, back.CreateRevision, back.ModRevision).ShouldBe(("again", 2, 2, 4));
-        (processing.Find("passing"), processing.Find("gone")).ShouldBe((null, null));
-        processing.Value("gone", 3).ShouldBe("first");
+        (rig.Find("passing"), rig.Find("gone")).ShouldBe((null, null));
+        rig.Value("gone", 3).ShouldBe("first");
     }
 
     [Fact]
     public void A_command_without_changes_creates_no_revision()
     {
-        var processing = new Processing(
+        var rig = new ProcessorRig(
             ("read", (store, _) => store.Get("k") ?? default),
             ("vain", (store, _) =>
             {
@@ -82,56 +82,56 @@ public sealed class ProcessorTests
                 store.Delete("passing");
                 return default;
             }));
-        processing.Put("k", "v");
-        var before = processing.Digest();
+        rig.Put("k", "v");
+        var before = rig.Digest();
 
-        processing.Run("read").Revision.ShouldBe(2);
-        processing.Run("vain").Revision.ShouldBe(2);
-        processing.Digest().ShouldBe(before);
+        rig.Run("read").Revision.ShouldBe(2);
+        rig.Run("vain").Revision.ShouldBe(2);
+        rig.Digest().ShouldBe(before);
     }
 
     [Fact]
     public void An_exception_discards_the_changes_and_its_text_is_not_sent_to_the_caller()
     {
-        var processing = new Processing(("burn", (store, _) =>
+        var rig = new ProcessorRig(("burn", (store, _) =>
         {
             store.Put("a", "burnt");
             store.Delete("b");
             store.Put("c", "burnt");
             throw new InvalidOperationException("secret of this machine");
         }));
-        processing.Put("a", "1");
-        processing.Put("b", "2");
-        var before = processing.Digest();
+        rig.Put("a", "1");
+        rig.Put("b", "2");
+        var before = rig.Digest();
 
-        var result = processing.Run("burn");
+        var result = rig.Run("burn");
 
         (result.Code, result.Revision).ShouldBe((Failed, 3));
         result.Error!.ShouldContain("'burn' failed");
         result.Error!.ShouldNotContain("secret");
-        processing.Digest().ShouldBe(before);
-        var failure = processing.Failures.ShouldHaveSingleItem();
+        rig.Digest().ShouldBe(before);
+        var failure = rig.Failures.ShouldHaveSingleItem();
         (failure.Name, failure.Index, failure.Cause.Message).ShouldBe(("burn", 3, "secret of this machine"));
-        processing.Put("a", "goes on");
-        (processing.Value("a"), processing.Value("b"), processing.Value("c")).ShouldBe(("goes on", "2", null));
+        rig.Put("a", "goes on");
+        (rig.Value("a"), rig.Value("b"), rig.Value("c")).ShouldBe(("goes on", "2", null));
     }
 
     [Fact]
     public void A_refusal_by_a_handler_reaches_the_caller_and_discards_the_changes()
     {
-        var processing = new Processing(("pay", (store, _) =>
+        var rig = new ProcessorRig(("pay", (store, _) =>
         {
             store.Put("paid", "yes");
             throw new ProcessorException("not enough money" + new string('!', 2000));
         }));
 
-        var result = processing.Run("pay");
+        var result = rig.Run("pay");
 
         result.Code.ShouldBe(Failed);
         result.Error!.ShouldStartWith("actorquorum: the processor 'pay' refused: not enough money!");
         result.Error!.Length.ShouldBeLessThan(1100);
-        processing.Find("paid").ShouldBeNull();
-        processing.Failures.ShouldBeEmpty();
+        rig.Find("paid").ShouldBeNull();
+        rig.Failures.ShouldBeEmpty();
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class ProcessorTests
             while (true) store.Get("k");
         }
 
-        var processing = new Processing(
+        var rig = new ProcessorRig(
             ("reads", (store, _) => Swallow(() =>
             {
                 store.Put("k", "v");
@@ -188,11 +188,11 @@ public sealed class ProcessorTests
                 store.Put("k", "v");
                 return new byte[ProcessorTransaction.ResultLimitBytes + 1];
             }));
-        var before = processing.Digest();
+        var before = rig.Digest();
 
         string[] errors = [.. new[] { "reads", "writes", "ranges", "wraps", "answers" }.Select(name =>
         {
-            var result = processing.Run(name);
+            var result = rig.Run(name);
             result.Code.ShouldBe(Failed);
             result.Payload.Length.ShouldBe(0);
             return result.Error!;
@@ -203,85 +203,85 @@ public sealed class ProcessorTests
         errors[2].ShouldContain("more than 100000 reads and writes");
         errors[3].ShouldContain("more than 100000 reads and writes");
         errors[4].ShouldContain("a result over 1 MiB");
-        processing.Failures.ShouldBeEmpty();
-        processing.Digest().ShouldBe(before);
+        rig.Failures.ShouldBeEmpty();
+        rig.Digest().ShouldBe(before);
     }
 
     [Fact]
     public void A_transaction_cannot_be_used_after_its_handler_has_returned()
     {
-        ProcessorTransaction? kept = null;
+        ProcessorTransaction? captured = null;
         var value = "mutable"u8.ToArray();
         var answer = "mutable"u8.ToArray();
-        var processing = new Processing(("keep", (store, _) =>
+        var rig = new ProcessorRig(("keep", (store, _) =>
         {
-            kept = store;
+            captured = store;
             store.Put("k", value);
             return answer;
         }));
 
-        var result = processing.Run("keep");
+        var result = rig.Run("keep");
         value[0] = (byte)'X';
         answer[0] = (byte)'X';
 
-        Should.Throw<InvalidOperationException>(() => kept!.Put("k", "later"));
-        Should.Throw<InvalidOperationException>(() => kept!.Get("k"));
-        processing.Value("k").ShouldBe("mutable");
+        Should.Throw<InvalidOperationException>(() => captured!.Put("k", "later"));
+        Should.Throw<InvalidOperationException>(() => captured!.Get("k"));
+        rig.Value("k").ShouldBe("mutable");
         new Bytes(result.Payload).ToString().ShouldBe("mutable");
     }
 
     [Fact]
     public void Only_the_thread_of_the_handler_can_use_the_transaction()
     {
-        Exception? seen = null;
-        var processing = new Processing(("share", (store, _) =>
+        Exception? exception = null;
+        var rig = new ProcessorRig(("share", (store, _) =>
         {
-            var other = new Thread(() => seen = Record.Exception(() => store.Put("k", "v")));
+            var other = new Thread(() => exception = Record.Exception(() => store.Put("k", "v")));
             other.Start();
             other.Join();
             return default;
         }));
 
-        processing.Run("share").Code.ShouldBe(0);
+        rig.Run("share").Code.ShouldBe(0);
 
-        seen.ShouldBeOfType<InvalidOperationException>();
-        processing.Find("k").ShouldBeNull();
+        exception.ShouldBeOfType<InvalidOperationException>();
+        rig.Find("k").ShouldBeNull();
     }
 
     [Fact]
     public void An_empty_key_is_an_error_in_the_handler()
     {
-        var processing = new Processing(("empty", (store, _) =>
+        var rig = new ProcessorRig(("empty", (store, _) =>
         {
             store.Put(default, "v");
             return default;
         }));
 
-        processing.Run("empty").Code.ShouldBe(Failed);
-        processing.Failures.ShouldHaveSingleItem().Cause.ShouldBeOfType<ArgumentException>();
+        rig.Run("empty").Code.ShouldBe(Failed);
+        rig.Failures.ShouldHaveSingleItem().Cause.ShouldBeOfType<ArgumentException>();
     }
 
     [Fact]
     public void The_processor_of_a_command_can_be_read_before_it_is_logged()
     {
-        IStateMachine store = new Processing(("known", (_, _) => default)).Store;
+        IStateMachine store = new ProcessorRig(("known", (_, _) => default)).Store;
 
         store.Validate(ProcessFields.Encode("known", default), out var known).ShouldBeNull();
         store.Validate(ProcessFields.Encode("unknown", default), out var unknown).ShouldBeNull();
-        store.Validate(Command.Seal(new byte[2], CommandKind.Put), out var none).ShouldBeNull();
+        store.Validate(Command.AddPrefix(new byte[2], CommandKind.Put), out var none).ShouldBeNull();
         (known, unknown, none).ShouldBe(("known", "unknown", null));
         store.Validate(ProcessFields.Encode("no name", default), out _)!.Code.ShouldBe(3);
     }
 
     [Fact]
     public void The_processors_of_a_node_are_sorted_by_name() =>
-        ((IStateMachine)new Processing(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
+        ((IStateMachine)new ProcessorRig(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
 
     [Fact]
     public void The_number_of_processors_is_limited()
     {
         var builder = new QuorumBuilder();
-        for (var i = 0; i < ProcessorSet.CountLimit; i++) builder.AddProcessor($"p{i}", Nothing);
+        for (var i = 0; i < ProcessorSet.MaxCount; i++) builder.AddProcessor($"p{i}", Nothing);
 
         Should.Throw<InvalidOperationException>(() => builder.AddProcessor("one-more", Nothing)).Message.ShouldBe(
             "A node can have at most 256 processors, so 'one-more' was not added. Handle several kinds of commands in one processor.");
@@ -291,30 +291,30 @@ public sealed class ProcessorTests
     [Fact]
     public void A_handler_that_sends_a_request_fails_immediately_and_the_next_one_can_run()
     {
-        Exception? seen = null;
-        var processing = new Processing(("ask", (store, _) =>
+        Exception? exception = null;
+        var rig = new ProcessorRig(("ask", (store, _) =>
         {
             store.Put("k", "v");
-            seen = Record.Exception(ProcessorRun.RefuseWithin);
-            ProcessorRun.RefuseWithin();
+            exception = Record.Exception(ProcessorRun.ThrowIfInHandler);
+            ProcessorRun.ThrowIfInHandler();
             return default;
         }));
 
-        processing.Run("ask").Code.ShouldBe(Failed);
+        rig.Run("ask").Code.ShouldBe(Failed);
 
-        seen.ShouldBeOfType<InvalidOperationException>().Message.ShouldContain("A processor cannot send requests");
-        processing.Find("k").ShouldBeNull();
-        ProcessorRun.RefuseWithin();
+        exception.ShouldBeOfType<InvalidOperationException>().Message.ShouldContain("A processor cannot send requests");
+        rig.Find("k").ShouldBeNull();
+        ProcessorRun.ThrowIfInHandler();
     }
 
     [Fact]
     public void A_log_entry_for_a_missing_processor_stops_the_node()
     {
-        var processing = new Processing(("known", (_, _) => default));
+        var rig = new ProcessorRig(("known", (_, _) => default));
 
-        var stop = Should.Throw<MissingProcessorException>(() => processing.Run("of-another-build"));
+        var error = Should.Throw<MissingProcessorException>(() => rig.Run("of-another-build"));
 
-        stop.Message.ShouldContain("entry 1 of the log needs the processor 'of-another-build'");
+        error.Message.ShouldContain("entry 1 of the log needs the processor 'of-another-build'");
     }
 
     [Theory]
@@ -327,7 +327,7 @@ public sealed class ProcessorTests
     {
         ProcessorSet.ValidateName(name)!.ShouldContain("A processor's name must have 1 to 64");
         Should.Throw<ArgumentException>(() => new QuorumBuilder().AddProcessor(name, (_, _) => default));
-        new Processing().Run(name).Code.ShouldBe(3);
+        new ProcessorRig().Run(name).Code.ShouldBe(3);
     }
 
     [Fact]
@@ -341,10 +341,10 @@ public sealed class ProcessorTests
     [Fact]
     public void A_damaged_command_returns_an_error_instead_of_throwing()
     {
-        var processing = new Processing(("a", (_, _) => default));
+        var rig = new ProcessorRig(("a", (_, _) => default));
         foreach (var bytes in new byte[][] { [1, 6], [1, 6, 0x0A], [1, 6, 0x0A, 200], [1, 6, 0x12, 1, 1], [1, 6, 0xFF, 0xFF] })
         {
-            var result = processing.Apply(bytes);
+            var result = rig.Apply(bytes);
             result.Code.ShouldBeOneOf(3, 13);
             result.Revision.ShouldBe(1);
         }

@@ -13,7 +13,7 @@ public sealed class TxnModelTests
     [Fact]
     public void Transactions_give_the_same_answers_and_errors_as_in_the_model()
     {
-        int carriedOut = 0, refused = 0, queried = 0;
+        int executed = 0, refused = 0, queried = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 60).ToArbitrary(), script =>
         {
             var store = new KeyValueStore();
@@ -21,10 +21,10 @@ public sealed class TxnModelTests
             foreach (var txn in script)
             {
                 var command = Command.Encode(CommandKind.Txn, txn);
-                var isQuery = TxnFields.Read(txn.ToByteArray(), out var fields) is null && fields.WritesNothing;
-                var answered = isQuery ? store.View.Query(command) : null;
+                var isQuery = TxnFields.Read(txn.ToByteArray(), out var fields) is null && fields.IsReadOnly;
+                var queryResult = isQuery ? store.View.Query(command) : null;
                 var result = store.Apply(1, command);
-                answered?.Payload.ToArray().ShouldBe(result.Payload.ToArray());
+                queryResult?.Payload.ToArray().ShouldBe(result.Payload.ToArray());
 
                 var expected = model.Txn(txn, out var error);
                 (result.Error, result.Revision).ShouldBe((error, model.Revision), $"{txn}");
@@ -35,17 +35,17 @@ public sealed class TxnModelTests
                 }
 
                 Compact(store, model.Revision - 20).Error.ShouldBe(model.Compact(model.Revision - 20));
-                (carriedOut, refused, queried) =
-                    (carriedOut + (error is null ? 1 : 0), refused + (error is null ? 0 : 1), queried + (isQuery ? 1 : 0));
+                (executed, refused, queried) =
+                    (executed + (error is null ? 1 : 0), refused + (error is null ? 0 : 1), queried + (isQuery ? 1 : 0));
             }
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(60));
-        Math.Min(carriedOut, Math.Min(refused, queried)).ShouldBeGreaterThan(100, "the scripts reach all outcomes");
+        Math.Min(executed, Math.Min(refused, queried)).ShouldBeGreaterThan(100, "the scripts reach all outcomes");
     }
 
     [Fact]
     public void A_transaction_whose_answer_is_too_large_changes_nothing()
     {
-        var undone = 0;
+        var rolledBack = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 80).ToArbitrary(), script =>
         {
             var store = new KeyValueStore(answerLimitBytes: 60);
@@ -54,12 +54,12 @@ public sealed class TxnModelTests
             {
                 var command = Command.Encode(CommandKind.Txn, txn);
                 var view = (KeyValueView)store.View;
-                var before = ContentDigest.Of(view);
+                var before = ContentDigest.Compute(view);
                 var result = store.Apply(1, command);
                 if (result.Code == Refusal.AnswerTooLarge.Code)
                 {
                     result.ShouldBe(Refusal.AnswerTooLarge.At(view.Revision));
-                    undone++;
+                    rolledBack++;
                 }
                 else
                 {
@@ -67,14 +67,14 @@ public sealed class TxnModelTests
                 }
 
                 Digest(store).ShouldBe(Digest(unbounded));
-                ContentDigest.Of(view).ShouldBe(before, "a view never changes");
+                ContentDigest.Compute(view).ShouldBe(before, "a view never changes");
                 Compact(store, view.Revision - 5);
                 Compact(unbounded, view.Revision - 5);
             }
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(20));
-        undone.ShouldBeGreaterThan(20, "the scripts reach the limit");
+        rolledBack.ShouldBeGreaterThan(20, "the scripts reach the limit");
 
-        static string Digest(KeyValueStore store) => ContentDigest.Of((KeyValueView)store.View);
+        static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
     }
 
     [Fact]
@@ -86,14 +86,14 @@ public sealed class TxnModelTests
             from at in Gen.Choose(0, int.MaxValue - 1)
             from value in Gen.Elements<byte>(0, 1, 2, 3, 8, 10, 18, 26, 34, 58, 127, 128, 255)
             select Damage(txn.ToByteArray(), at, value);
-        int sound = 0, broken = 0;
+        int valid = 0, invalid = 0;
         Prop.ForAll(damaged.ToArbitrary(), message =>
         {
-            var isMessage = TxnFields.Read(message, out _) != Refusal.NotAMessage;
+            var isMessage = TxnFields.Read(message, out _) != Refusal.MalformedMessage;
             isMessage.ShouldBe(Parses(message), Convert.ToHexString(message));
-            (sound, broken) = isMessage ? (sound + 1, broken) : (sound, broken + 1);
+            (valid, invalid) = isMessage ? (valid + 1, invalid) : (valid, invalid + 1);
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
-        Math.Min(sound, broken).ShouldBeGreaterThan(100);
+        Math.Min(valid, invalid).ShouldBeGreaterThan(100);
 
         static byte[] Damage(byte[] message, int at, byte value)
         {

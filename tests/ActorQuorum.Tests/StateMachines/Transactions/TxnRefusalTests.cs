@@ -23,63 +23,63 @@ public sealed class TxnRefusalTests
     [Fact]
     public void A_transaction_cannot_put_a_key_twice_or_put_and_delete_it()
     {
-        Refused(DuplicateKey, Do(Put("k"), Put("k")));
-        Refused(DuplicateKey, Do(Put("k"), Delete("k")));
-        Refused(DuplicateKey, Do(Delete("k"), Put("k")));
-        Refused(DuplicateKey, Do(Delete("j", "l"), Put("k")));
-        Refused(DuplicateKey, Txn([], [], Put("k"), Put("k")));
-        Refused(DuplicateKey, Do(Delete("b", ToTheEnd), Delete("j", "k"), Delete("k"), Delete("z"), Put("k")));
+        ShouldBeRefused(DuplicateKey, Do(Put("k"), Put("k")));
+        ShouldBeRefused(DuplicateKey, Do(Put("k"), Delete("k")));
+        ShouldBeRefused(DuplicateKey, Do(Delete("k"), Put("k")));
+        ShouldBeRefused(DuplicateKey, Do(Delete("j", "l"), Put("k")));
+        ShouldBeRefused(DuplicateKey, Txn([], [], Put("k"), Put("k")));
+        ShouldBeRefused(DuplicateKey, Do(Delete("b", ToTheEnd), Delete("j", "k"), Delete("k"), Delete("z"), Put("k")));
     }
 
     [Fact]
     public void Nested_writes_count_whether_or_not_their_branch_is_taken()
     {
-        Refused(DuplicateKey, Do(Put("k"), Nested(Put("k"))));
-        Refused(DuplicateKey, Do(Nested(Put("k")), Nested(Put("k"))));
-        Refused(DuplicateKey, Do(Nested(Put("k")), Else(Put("k"))));
-        Refused(DuplicateKey, Do(Else(Put("k")), Nested(Put("k"))));
-        Refused(DuplicateKey, Do(Nested([], [Put("k")], Put("k")), Else(Put("k"))));
-        Refused(DuplicateKey, Do(Delete("k"), Nested(Put("k"))));
-        Refused(DuplicateKey, Do(Nested(Put("k")), Delete("k")));
-        Refused(DuplicateKey, Do(Nested(Delete("k")), Nested(Put("k"))));
-        Refused(DuplicateKey, Do(Else(Delete("k")), Put("k")));
+        ShouldBeRefused(DuplicateKey, Do(Put("k"), Nested(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Nested(Put("k")), Nested(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Nested(Put("k")), Else(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Else(Put("k")), Nested(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Nested([], [Put("k")], Put("k")), Else(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Delete("k"), Nested(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Nested(Put("k")), Delete("k")));
+        ShouldBeRefused(DuplicateKey, Do(Nested(Delete("k")), Nested(Put("k"))));
+        ShouldBeRefused(DuplicateKey, Do(Else(Delete("k")), Put("k")));
     }
 
     [Fact]
     public void Transactions_that_etcd_accepts_are_accepted()
     {
-        Accepted(Do(Delete("j", "k"), Put("k")));
-        Accepted(Txn([], [Put("k")], Put("k")));
-        Accepted(Do(Delete("k"), Delete("k"), Delete("a", "z"), Delete("a", "z")));
-        Accepted(Do(Nested([], [Put("k")], Put("k"))));
-        Accepted(Do(Nested([], [Delete("k")], Put("k"))));
-        Accepted(Do(Nested(Put("k")), Nested(Delete("k"))));
+        ShouldBeAccepted(Do(Delete("j", "k"), Put("k")));
+        ShouldBeAccepted(Txn([], [Put("k")], Put("k")));
+        ShouldBeAccepted(Do(Delete("k"), Delete("k"), Delete("a", "z"), Delete("a", "z")));
+        ShouldBeAccepted(Do(Nested([], [Put("k")], Put("k"))));
+        ShouldBeAccepted(Do(Nested([], [Delete("k")], Put("k"))));
+        ShouldBeAccepted(Do(Nested(Put("k")), Nested(Delete("k"))));
 
         // etcd's check has gaps: it misses a delete with a range_end that is not above the key.
-        Accepted(Do(Delete("a", ToTheEnd), Put("k")));
-        Accepted(Do(Delete("\0", ToTheEnd), Put("k")));
-        Accepted(Do(Delete("z", "a"), Put("k")));
+        ShouldBeAccepted(Do(Delete("a", ToTheEnd), Put("k")));
+        ShouldBeAccepted(Do(Delete("\0", ToTheEnd), Put("k")));
+        ShouldBeAccepted(Do(Delete("z", "a"), Put("k")));
     }
 
     [Fact]
     public void The_number_of_compares_and_operations_is_limited()
     {
         var many = Enumerable.Repeat(Get("r"), 129).ToArray();
-        Accepted(Txn([.. Enumerable.Repeat(s_compare, 128)], many[1..], many[1..]));
-        Refused(TooMany, Do(many));
-        Refused(TooMany, Txn([], [], many));
-        Refused(TooMany, Txn([.. Enumerable.Repeat(s_compare, 129)], []));
+        ShouldBeAccepted(Txn([.. Enumerable.Repeat(s_compare, 128)], many[1..], many[1..]));
+        ShouldBeRefused(TooMany, Do(many));
+        ShouldBeRefused(TooMany, Txn([], [], many));
+        ShouldBeRefused(TooMany, Txn([.. Enumerable.Repeat(s_compare, 129)], []));
     }
 
     [Fact]
     public void A_nested_transaction_shares_the_limit_of_the_outer_one()
     {
         var gets = Enumerable.Repeat(Get("r"), 127).ToArray();
-        Accepted(Do([.. gets[1..], Nested(Get("r"))]));
-        Refused(TooMany, Do([.. gets, Nested(Get("r"))]));
-        Accepted(Do([.. gets, Nested()]));
-        Accepted(Do(Nested([.. Enumerable.Repeat(s_compare, 127)], [])));
-        Refused(TooMany, Do(Nested([.. Enumerable.Repeat(s_compare, 128)], [])));
+        ShouldBeAccepted(Do([.. gets[1..], Nested(Get("r"))]));
+        ShouldBeRefused(TooMany, Do([.. gets, Nested(Get("r"))]));
+        ShouldBeAccepted(Do([.. gets, Nested()]));
+        ShouldBeAccepted(Do(Nested([.. Enumerable.Repeat(s_compare, 127)], [])));
+        ShouldBeRefused(TooMany, Do(Nested([.. Enumerable.Repeat(s_compare, 128)], [])));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class TxnRefusalTests
                 Prepend(0x12);
             }
 
-            return Command.Seal(bytes[(start - 2)..], CommandKind.Txn);
+            return Command.AddPrefix(bytes[(start - 2)..], CommandKind.Txn);
 
             void Prepend(byte tag)
             {
@@ -119,60 +119,60 @@ public sealed class TxnRefusalTests
     [Fact]
     public void Every_compare_and_operation_needs_a_key()
     {
-        Refused(NoKey, Txn([Version("", CompareResult.Equal, 0)], []));
-        Refused(NoKey, Do(Put("")));
-        Refused(NoKey, Do(Get("")));
-        Refused(NoKey, Txn([], [], Delete("")));
-        Refused(NoKey, Do(Else(Put(""))));
-        Refused(NoOperation, Do(new RequestOp()));
+        ShouldBeRefused(NoKey, Txn([Version("", CompareResult.Equal, 0)], []));
+        ShouldBeRefused(NoKey, Do(Put("")));
+        ShouldBeRefused(NoKey, Do(Get("")));
+        ShouldBeRefused(NoKey, Txn([], [], Delete("")));
+        ShouldBeRefused(NoKey, Do(Else(Put(""))));
+        ShouldBeRefused(NoOperation, Do(new RequestOp()));
     }
 
     [Fact]
     public void Errors_have_the_same_precedence_as_in_etcd()
     {
-        Refused(NoKey, Do(Put(""), Nested([.. Enumerable.Repeat(Get("r"), 128)])));
-        Refused(TooMany, Do(Nested([.. Enumerable.Repeat(Get("r"), 128)]), Put("")));
-        Refused(NoKey, Txn([], [Put("k"), Put("k")], Put("")));
-        Refused(NoKey, Txn([Version("", CompareResult.Equal, 0)], [new RequestOp()]));
-        Refused(DuplicateKey, Do(Put("k", lease: 7), Put("k")));
+        ShouldBeRefused(NoKey, Do(Put(""), Nested([.. Enumerable.Repeat(Get("r"), 128)])));
+        ShouldBeRefused(TooMany, Do(Nested([.. Enumerable.Repeat(Get("r"), 128)]), Put("")));
+        ShouldBeRefused(NoKey, Txn([], [Put("k"), Put("k")], Put("")));
+        ShouldBeRefused(NoKey, Txn([Version("", CompareResult.Equal, 0)], [new RequestOp()]));
+        ShouldBeRefused(DuplicateKey, Do(Put("k", lease: 7), Put("k")));
     }
 
     [Fact]
     public void A_missing_lease_is_only_an_error_in_the_executed_branch()
     {
-        Refused("etcdserver: requested lease not found", Do(Put("a"), Put("k", lease: 7)), code: 5);
-        Refused("etcdserver: requested lease not found", Do(Put("a"), Nested(Put("k", lease: 7))), code: 5);
-        Accepted(Txn([], [], Put("k", lease: 7)));
-        Accepted(Do(Else(Put("k", lease: 7))));
+        ShouldBeRefused("etcdserver: requested lease not found", Do(Put("a"), Put("k", lease: 7)), code: 5);
+        ShouldBeRefused("etcdserver: requested lease not found", Do(Put("a"), Nested(Put("k", lease: 7))), code: 5);
+        ShouldBeAccepted(Txn([], [], Put("k", lease: 7)));
+        ShouldBeAccepted(Do(Else(Put("k", lease: 7))));
     }
 
     [Fact]
     public void A_put_can_only_keep_a_value_from_before_the_transaction()
     {
-        Refused(NoOperation, Do(Put("a"), Keep("k")));
-        Refused(NoOperation, Do(Nested(Put("k")), Keep("j")));
-        Accepted(Txn([], [], Keep("k")));
-        Accepted(Do(Put("k")));
-        Accepted(Do(Keep("k"), Get("k")));
+        ShouldBeRefused(NoOperation, Do(Put("a"), PutKeepingValue("k")));
+        ShouldBeRefused(NoOperation, Do(Nested(Put("k")), PutKeepingValue("j")));
+        ShouldBeAccepted(Txn([], [], PutKeepingValue("k")));
+        ShouldBeAccepted(Do(Put("k")));
+        ShouldBeAccepted(Do(PutKeepingValue("k"), Get("k")));
     }
 
     /// <summary>etcd 3.4 crashes here, on every node and again at each start.</summary>
     [Fact]
     public void A_put_cannot_keep_a_value_that_the_same_transaction_has_deleted()
     {
-        Accepted(Do(Put("k")));
-        Refused(NoOperation, Do(Delete("a", ToTheEnd), Keep("k")));
-        Refused(NoOperation, Do(Put("b"), Nested(Delete("a", ToTheEnd)), Keep("k")));
-        Accepted(Do(Keep("k")));
+        ShouldBeAccepted(Do(Put("k")));
+        ShouldBeRefused(NoOperation, Do(Delete("a", ToTheEnd), PutKeepingValue("k")));
+        ShouldBeRefused(NoOperation, Do(Put("b"), Nested(Delete("a", ToTheEnd)), PutKeepingValue("k")));
+        ShouldBeAccepted(Do(PutKeepingValue("k")));
     }
 
     [Fact]
     public void Puts_are_checked_before_ranges()
     {
         const string Future = "etcdserver: mvcc: required revision is a future revision";
-        Refused(Future, Do(Put("a"), Get("a", revision: 2)), code: 11);
-        Refused(NoOperation, Do(Get("a", revision: 2), Nested(Keep("k"))));
-        Accepted(Txn([], [], Get("a", revision: 2)));
+        ShouldBeRefused(Future, Do(Put("a"), Get("a", revision: 2)), code: 11);
+        ShouldBeRefused(NoOperation, Do(Get("a", revision: 2), Nested(PutKeepingValue("k"))));
+        ShouldBeAccepted(Txn([], [], Get("a", revision: 2)));
     }
 
     [Theory]
@@ -183,23 +183,23 @@ public sealed class TxnRefusalTests
     [InlineData("1204220212FF")]
     [InlineData("1A0422021201")]
     public void Bytes_that_are_not_a_transaction_are_refused(string message) =>
-        _store.Apply(1, (byte[])[1, 4, .. Convert.FromHexString(message)]).ShouldBe(Refusal.NotAMessage.At(1));
+        _store.Apply(1, (byte[])[1, 4, .. Convert.FromHexString(message)]).ShouldBe(Refusal.MalformedMessage.At(1));
 
-    private static RequestOp Keep(string key) => new() { RequestPut = new PutRequest { Key = Bytes(key), IgnoreValue = true } };
+    private static RequestOp PutKeepingValue(string key) => new() { RequestPut = new PutRequest { Key = Bytes(key), IgnoreValue = true } };
 
     private CommandResult Apply(ReadOnlyMemory<byte> command) => _store.Apply(1, command);
 
-    private void Accepted(TxnRequest txn)
+    private void ShouldBeAccepted(TxnRequest txn)
     {
         var result = Apply(Command.Encode(CommandKind.Txn, txn));
         result.IsSuccess.ShouldBeTrue($"{result.Error}: {txn}");
     }
 
-    private void Refused(string error, TxnRequest txn, int code = 3)
+    private void ShouldBeRefused(string error, TxnRequest txn, int code = 3)
     {
-        var before = ContentDigest.Of((KeyValueView)_store.View);
+        var before = ContentDigest.Compute((KeyValueView)_store.View);
         var result = Apply(Command.Encode(CommandKind.Txn, txn));
         (result.Code, result.Error).ShouldBe((code, error), $"{txn}");
-        ContentDigest.Of((KeyValueView)_store.View).ShouldBe(before);
+        ContentDigest.Compute((KeyValueView)_store.View).ShouldBe(before);
     }
 }

@@ -53,7 +53,7 @@ internal static class TxnScripts
         from value in s_value
         select Compare(key, end, target, result, number, value);
 
-    private static readonly Gen<RequestOp> s_mistake =
+    private static readonly Gen<RequestOp> s_invalid =
         Gen.Elements(new RequestOp(), new RequestOp { RequestPut = new PutRequest() }, new RequestOp { RequestRange = new RangeRequest() });
 
     public static Gen<TxnRequest> Txn { get; } = Deep(2);
@@ -61,9 +61,9 @@ internal static class TxnScripts
     private static Gen<TxnRequest> Deep(int depth)
     {
         var operation = depth == 0
-            ? Gen.Frequency((300, s_put), (80, s_delete), (200, s_range), (1, s_mistake))
+            ? Gen.Frequency((300, s_put), (80, s_delete), (200, s_range), (1, s_invalid))
             : Gen.Frequency(
-                (300, s_put), (80, s_delete), (200, s_range), (1, s_mistake),
+                (300, s_put), (80, s_delete), (200, s_range), (1, s_invalid),
                 (60, Deep(depth - 1).Select(nested => new RequestOp { RequestTxn = nested })));
         return
             from compares in Few(s_compare, 2)
@@ -72,8 +72,8 @@ internal static class TxnScripts
             select new TxnRequest { Compare = { compares }, Success = { success }, Failure = { failure } };
     }
 
-    private static Gen<T[]> Few<T>(Gen<T> element, int most) =>
-        from count in Gen.Choose(0, most) from elements in Gen.ArrayOf(element, count) select elements;
+    private static Gen<T[]> Few<T>(Gen<T> element, int maxCount) =>
+        from count in Gen.Choose(0, maxCount) from elements in Gen.ArrayOf(element, count) select elements;
 
     private static Compare Compare(
         ByteString key, ByteString end, CompareTarget target, CompareResult result, long number, ByteString value)

@@ -47,7 +47,7 @@ public sealed class TxnTests
         var result = _store.Begin(++_index, Command.Encode(CommandKind.Txn, txn));
         result.ShouldBeNull();
         while (result is null) result = _store.Continue();
-        Say(TxnResponse.Parser.ParseFrom(result.Payload.Span)).ShouldBe($"else; del@{Keys + 2} {Keys}");
+        FormatResponse(TxnResponse.Parser.ParseFrom(result.Payload.Span)).ShouldBe($"else; del@{Keys + 2} {Keys}");
         Run(Do(Get("k", "l")), Keys + 2).ShouldBe($"then; get@{Keys + 2} 0");
     }
 
@@ -199,9 +199,9 @@ public sealed class TxnTests
         Run(Do(Put("a", "x")), 2);
         var txn = Txn([Version("a", CompareResult.Equal, 1)], [Get("a"), Nested(Get("b"))], Get("zz"));
         var query = Command.Encode(CommandKind.Txn, txn);
-        var answered = _store.View.Query(query);
-        Say(TxnResponse.Parser.ParseFrom(answered.Payload.Span)).ShouldBe("then; get@2 1 a=x/2/2/1; txn@0 (then; get@2 0)");
-        answered.Payload.ToArray().ShouldBe(_store.Apply(++_index, query).Payload.ToArray());
+        var queryResult = _store.View.Query(query);
+        FormatResponse(TxnResponse.Parser.ParseFrom(queryResult.Payload.Span)).ShouldBe("then; get@2 1 a=x/2/2/1; txn@0 (then; get@2 0)");
+        queryResult.Payload.ToArray().ShouldBe(_store.Apply(++_index, query).Payload.ToArray());
     }
 
     [Fact]
@@ -222,6 +222,6 @@ public sealed class TxnTests
         var result = Apply(txn);
         result.Error.ShouldBeNull();
         result.Revision.ShouldBe(expectedRevision ?? result.Revision);
-        return Say(TxnResponse.Parser.ParseFrom(result.Payload.Span));
+        return FormatResponse(TxnResponse.Parser.ParseFrom(result.Payload.Span));
     }
 }

@@ -53,21 +53,21 @@ internal static class Txns
     /// <summary>
     /// Formats a response as one line. A key appears as key=value/create/mod/version, and a header's revision follows an @.
     /// </summary>
-    public static string Say(TxnResponse response) =>
-        $"{(response.Succeeded ? "then" : "else")}{string.Concat(response.Responses.Select(part => "; " + Say(part)))}";
+    public static string FormatResponse(TxnResponse response) =>
+        $"{(response.Succeeded ? "then" : "else")}{string.Concat(response.Responses.Select(part => "; " + FormatResponse(part)))}";
 
-    private static string Say(ResponseOp part) => part.ResponseCase switch
+    private static string FormatResponse(ResponseOp part) => part.ResponseCase switch
     {
         ResponseOp.ResponseOneofCase.ResponseRange =>
-            $"get@{part.ResponseRange.Header.Revision} {part.ResponseRange.Count}{Say(part.ResponseRange.Kvs)}",
+            $"get@{part.ResponseRange.Header.Revision} {part.ResponseRange.Count}{FormatResponse(part.ResponseRange.Kvs)}",
         ResponseOp.ResponseOneofCase.ResponsePut =>
-            $"put@{part.ResponsePut.Header.Revision}{(part.ResponsePut.PrevKv is { } previous ? Say([previous]) : "")}",
+            $"put@{part.ResponsePut.Header.Revision}{(part.ResponsePut.PrevKv is { } previous ? FormatResponse([previous]) : "")}",
         ResponseOp.ResponseOneofCase.ResponseDeleteRange =>
-            $"del@{part.ResponseDeleteRange.Header.Revision} {part.ResponseDeleteRange.Deleted}{Say(part.ResponseDeleteRange.PrevKvs)}",
-        ResponseOp.ResponseOneofCase.ResponseTxn => $"txn@{part.ResponseTxn.Header.Revision} ({Say(part.ResponseTxn)})",
+            $"del@{part.ResponseDeleteRange.Header.Revision} {part.ResponseDeleteRange.Deleted}{FormatResponse(part.ResponseDeleteRange.PrevKvs)}",
+        ResponseOp.ResponseOneofCase.ResponseTxn => $"txn@{part.ResponseTxn.Header.Revision} ({FormatResponse(part.ResponseTxn)})",
         _ => "nothing",
     };
 
-    private static string Say(IEnumerable<KeyValue> found) => string.Concat(found.Select(kv =>
+    private static string FormatResponse(IEnumerable<KeyValue> found) => string.Concat(found.Select(kv =>
         $" {kv.Key.ToStringUtf8()}={kv.Value.ToStringUtf8()}/{kv.CreateRevision}/{kv.ModRevision}/{kv.Version}"));
 }

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// The calls and returns of the operations that are not placed yet, in order. It is Wing and Gong's doubly linked list, which removes and
 /// restores an operation in constant time. <see cref="End"/> is the sentinel at both ends of the list.
 /// </summary>
-internal sealed class EventLine
+internal sealed class EventList
 {
     public const int End = 0;
 
@@ -12,25 +12,25 @@ internal sealed class EventLine
     private readonly int[] _previous;
     private readonly int[] _operation;
     private readonly int[] _rank;
-    private readonly int[] _callOf;
-    private readonly int[] _returnOf;
+    private readonly int[] _callPositions;
+    private readonly int[] _returnPositions;
 
-    public EventLine(IReadOnlyList<(int Call, int Return)> operations)
+    public EventList(IReadOnlyList<(int Call, int Return)> operations)
     {
         var count = (2 * operations.Count) + 1;
         (_next, _previous, _operation, _rank) = (new int[count], new int[count], new int[count], new int[count]);
-        (_callOf, _returnOf) = (new int[operations.Count], new int[operations.Count]);
+        (_callPositions, _returnPositions) = (new int[operations.Count], new int[operations.Count]);
         var events = operations.SelectMany(
-            (o, at) => new[] { (Rank: o.Call, At: at, Of: _callOf), (Rank: o.Return, At: at, Of: _returnOf) });
-        var place = 0;
+            (o, at) => new[] { (Rank: o.Call, At: at, Of: _callPositions), (Rank: o.Return, At: at, Of: _returnPositions) });
+        var position = 0;
         foreach (var (rank, at, of) in events.OrderBy(e => e.Rank))
         {
-            place++;
-            (_operation[place], _rank[place], of[at]) = (at, rank, place);
-            (_previous[place], _next[place - 1]) = (place - 1, place);
+            position++;
+            (_operation[position], _rank[position], of[at]) = (at, rank, position);
+            (_previous[position], _next[position - 1]) = (position - 1, position);
         }
 
-        _previous[End] = place;
+        _previous[End] = position;
     }
 
     public bool IsEmpty => First == End;
@@ -48,27 +48,27 @@ internal sealed class EventLine
         }
     }
 
-    public bool IsCall(int at) => _callOf[_operation[at]] == at;
+    public bool IsCall(int at) => _callPositions[_operation[at]] == at;
 
     public int OperationAt(int at) => _operation[at];
 
-    public int RankOf(int at) => _rank[at];
+    public int GetRank(int at) => _rank[at];
 
-    public int AfterCallOf(int operation) => _next[_callOf[operation]];
+    public int AfterCallOf(int operation) => _next[_callPositions[operation]];
 
     public int After(int at) => _next[at];
 
-    public void Lift(int operation)
+    public void Remove(int operation)
     {
-        Unlink(_callOf[operation]);
-        Unlink(_returnOf[operation]);
+        Unlink(_callPositions[operation]);
+        Unlink(_returnPositions[operation]);
     }
 
     /// <summary>Restores the operation that was removed last.</summary>
-    public void PutBack(int operation)
+    public void Restore(int operation)
     {
-        Relink(_returnOf[operation]);
-        Relink(_callOf[operation]);
+        Relink(_returnPositions[operation]);
+        Relink(_callPositions[operation]);
     }
 
     private void Unlink(int at) => (_next[_previous[at]], _previous[_next[at]]) = (_next[at], _previous[at]);

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>Logs why connections were refused, at most once per period for each client and kind of problem.</summary>
-internal sealed class RefusedConnections(ILogger log, TimeProvider time)
+internal sealed class RefusedConnectionLog(ILogger log, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(10);
 
@@ -21,7 +21,7 @@ internal sealed class RefusedConnections(ILogger log, TimeProvider time)
         var client = (connection.RemoteEndPoint as IPEndPoint)?.Address;
         if (_throttle.Allows($"{kind} {client}"))
         {
-            log.LogWarning("closed a connection from {Client}: {Reason}", client, PeerGate.Shown(reason));
+            log.LogWarning("closed a connection from {Client}: {Reason}", client, PeerGate.Sanitize(reason));
         }
     }
 }

@@ -5,12 +5,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachines.Processors;
 
-internal sealed class Processing
+internal sealed class ProcessorRig
 {
     private readonly List<(string Name, long Index, Exception Cause)> _failures = [];
     private long _index;
 
-    public Processing(params (string Name, ProcessorHandler Handler)[] handlers) => Store = new(
+    public ProcessorRig(params (string Name, ProcessorHandler Handler)[] handlers) => Store = new(
         processors: new ProcessorSet(
             handlers.Select(handler => KeyValuePair.Create(handler.Name, handler.Handler)),
             (name, index, cause) => _failures.Add((name, index, cause))));
@@ -37,5 +37,5 @@ internal sealed class Processing
 
     public string? Value(string key, long revision = 0) => Find(key, revision)?.Value.ToStringUtf8();
 
-    public string Digest() => ContentDigest.Of((KeyValueView)Store.View);
+    public string Digest() => ContentDigest.Compute((KeyValueView)Store.View);
 }

@@ -2,11 +2,11 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Benchmarks.Harness;
 
-internal sealed class OwnProcess : IDisposable
+internal sealed class ChildProcess : IDisposable
 {
     private readonly Process _process;
 
-    public OwnProcess(string program, IEnumerable<string> arguments, Action<string>? hear = null)
+    public ChildProcess(string program, IEnumerable<string> arguments, Action<string>? onOutputLine = null)
     {
         _process = Process.Start(new ProcessStartInfo(program, arguments)
         {
@@ -17,7 +17,7 @@ internal sealed class OwnProcess : IDisposable
         })!;
         _process.OutputDataReceived += (_, line) =>
         {
-            if (line.Data is { } text) hear?.Invoke(text);
+            if (line.Data is { } text) onOutputLine?.Invoke(text);
         };
         _process.ErrorDataReceived += static (_, _) => { };
         _process.BeginOutputReadLine();

@@ -9,7 +9,7 @@ namespace ActorQuorum.Snapshots;
 /// <param name="Group">The Raft group.</param>
 /// <param name="Metadata">The last entry in the snapshot, and the membership at that entry.</param>
 /// <param name="Created">When the snapshot was started. This value is informational only.</param>
-internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata Metadata, DateTimeOffset Created)
+internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetadata Metadata, DateTimeOffset Created)
 {
     public const uint FormatVersion = 1;
 
@@ -17,10 +17,10 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
     public const int FixedBytes = 40;
 
     /// <summary>The maximum header size, which leaves room for thousands of members.</summary>
-    public const int LargestBytes = 1 << 20;
+    public const int MaxBytes = 1 << 20;
 
     private const int CrcBytes = sizeof(uint);
-    private const long LatestMilliseconds = 253_402_300_799_999;
+    private const long MaxUnixMilliseconds = 253_402_300_799_999;
 
     public long Index => Metadata.Index;
 
@@ -33,8 +33,8 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
     {
         byte[] metadata = Metadata.Encode();
         byte[] bytes = new byte[FixedBytes + metadata.Length + CrcBytes];
-        if (bytes.Length > LargestBytes)
-            throw new InvalidOperationException($"A snapshot's header has {bytes.Length} bytes, but the limit is {LargestBytes}.");
+        if (bytes.Length > MaxBytes)
+            throw new InvalidOperationException($"A snapshot's header has {bytes.Length} bytes, but the limit is {MaxBytes}.");
         Span<byte> into = bytes;
         Magic.CopyTo(into);
         BinaryPrimitives.WriteUInt32LittleEndian(into[8..], FormatVersion);
@@ -51,41 +51,41 @@ internal sealed record SnapshotHead(ulong ClusterId, int Group, SnapshotMetadata
     /// <summary>Reads the header. Also returns its raw bytes, which are needed to compute the file's hash.</summary>
     /// <exception cref="SnapshotDamagedException">The file is not a snapshot, or its header is damaged.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the snapshot.</exception>
-    public static SnapshotHead Read(IFile file, string path, out byte[] bytes)
+    public static SnapshotHeader Read(IFile file, string path, out byte[] bytes)
     {
         Span<byte> start = stackalloc byte[FixedBytes];
         if (file.Read(0, start) < start.Length || !start.StartsWith(Magic))
             throw new SnapshotDamagedException(path, 0, "it is not a snapshot");
         int size = BinaryPrimitives.ReadInt32LittleEndian(start[12..]);
-        if (size < FixedBytes + CrcBytes || size > LargestBytes || size > file.Length)
+        if (size < FixedBytes + CrcBytes || size > MaxBytes || size > file.Length)
             throw new SnapshotDamagedException(
                 path, 12, $"its header has a length of {size} bytes, but the file has only {file.Length} bytes");
         bytes = new byte[size];
-        ReadOnlySpan<byte> read = bytes;
-        if (file.Read(0, bytes) < size || Crc32C.Append(0, read[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(read[^CrcBytes..]))
+        ReadOnlySpan<byte> header = bytes;
+        if (file.Read(0, bytes) < size || Crc32C.Append(0, header[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(header[^CrcBytes..]))
             throw new SnapshotDamagedException(path, 0, "the checksum of its header does not match");
 
         // All versions keep magic, version, length and checksum at the same offsets, so damage is not mistaken for a newer format.
-        uint version = BinaryPrimitives.ReadUInt32LittleEndian(read[8..]);
+        uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
         if (version != FormatVersion)
             throw new NewerFormatException(
                 path, 8, $"the snapshot has format {version}, but this release only reads format {FormatVersion}");
-        return Parse(read) ?? throw new SnapshotDamagedException(path, 16, "the header is invalid, although its checksum matches");
+        return Parse(header) ?? throw new SnapshotDamagedException(path, 16, "the header is invalid, although its checksum matches");
     }
 
-    private static SnapshotHead? Parse(ReadOnlySpan<byte> read)
+    private static SnapshotHeader? Parse(ReadOnlySpan<byte> header)
     {
-        long created = BinaryPrimitives.ReadInt64LittleEndian(read[24..]);
-        int group = BinaryPrimitives.ReadInt32LittleEndian(read[32..]);
-        if (BinaryPrimitives.ReadInt32LittleEndian(read[36..]) != read.Length - FixedBytes - CrcBytes
-            || created is < 0 or > LatestMilliseconds || group < 0
-            || !SnapshotMetadata.TryDecode(read[FixedBytes..^CrcBytes], out SnapshotMetadata metadata)
+        long created = BinaryPrimitives.ReadInt64LittleEndian(header[24..]);
+        int group = BinaryPrimitives.ReadInt32LittleEndian(header[32..]);
+        if (BinaryPrimitives.ReadInt32LittleEndian(header[36..]) != header.Length - FixedBytes - CrcBytes
+            || created is < 0 or > MaxUnixMilliseconds || group < 0
+            || !SnapshotMetadata.TryDecode(header[FixedBytes..^CrcBytes], out SnapshotMetadata metadata)
             || metadata is not { Index: > 0, Term: > 0 })
         {
             return null;
         }
 
-        return new SnapshotHead(
-            BinaryPrimitives.ReadUInt64LittleEndian(read[16..]), group, metadata, DateTimeOffset.FromUnixTimeMilliseconds(created));
+        return new SnapshotHeader(
+            BinaryPrimitives.ReadUInt64LittleEndian(header[16..]), group, metadata, DateTimeOffset.FromUnixTimeMilliseconds(created));
     }
 }

@@ -8,7 +8,7 @@ using static ActorQuorum.Tests.Hosting.NodeSystems;
 namespace ActorQuorum.Tests.Remoting;
 
 /// <summary>Connects to a node from an ordinary Akka.NET system, whose default transport uses the same framing.</summary>
-public sealed class PlainStrangerTests
+public sealed class ForeignActorSystemTests
 {
     private const string Plain = "akka { actor.provider = remote, loglevel = OFF, stdout-loglevel = OFF, loggers = [], "
         + "remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }";
@@ -19,12 +19,12 @@ public sealed class PlainStrangerTests
         await using var systems = new NodeSystems();
         var node = systems.Create();
         Start(node, "actor", (_, _) => { });
-        using var stranger = ActorSystem.Create("stranger", Plain);
+        using var foreign = ActorSystem.Create("stranger", Plain);
         var created = Bomb.Created;
-        From(stranger, node, "actor").Tell(new Bomb { Text = "tick" });
+        ResolveRemote(foreign, node, "actor").Tell(new Bomb { Text = "tick" });
         await Eventually.ShouldBeAsync(() => systems.Loggers.Has("json serializer (number 1) is turned off"), "the message is refused");
         Bomb.Created.ShouldBe(created + 1);
-        systems.Loggers.Shown.ShouldHaveSingleItem().ShouldNotContain("   at ");
+        systems.Loggers.VisibleLines.ShouldHaveSingleItem().ShouldNotContain("   at ");
     }
 
     [Fact]
@@ -32,20 +32,20 @@ public sealed class PlainStrangerTests
     {
         await using var systems = new NodeSystems();
         var node = systems.Create();
-        var heard = new List<object>();
+        var received = new List<object>();
         Start(node, "actor", (message, sender) =>
         {
-            heard.Add(message);
+            received.Add(message);
             sender.Tell("alive");
         });
-        using var stranger = ActorSystem.Create("stranger", TextSerializer.Settings + Plain);
-        var actor = From(stranger, node, "actor");
+        using var foreign = ActorSystem.Create("stranger", TextSerializer.Settings + Plain);
+        var actor = ResolveRemote(foreign, node, "actor");
         actor.Tell(PoisonPill.Instance);
         actor.Tell(Kill.Instance);
-        stranger.Stop(actor);
-        stranger.ActorSelection($"{AddressOf(node)}/user/actor").Tell("selected");
+        foreign.Stop(actor);
+        foreign.ActorSelection($"{GetAddress(node)}/user/actor").Tell("selected");
         (await actor.Ask<string>("hello").InTime()).ShouldBe("alive");
-        heard.ShouldBe(["hello"]);
+        received.ShouldBe(["hello"]);
     }
 
     /// <summary>An actor stops its node when it receives an unknown message, so these messages must be filtered out first.</summary>
@@ -55,13 +55,13 @@ public sealed class PlainStrangerTests
         var loggers = new RecordingLoggers();
         await using var cluster = new DiskCluster(1);
         var node = await cluster.StartAsync("n1", loggers: loggers);
-        using var stranger = ActorSystem.Create("stranger", InvalidMessage.Settings + Plain);
+        using var foreign = ActorSystem.Create("stranger", InvalidMessage.Settings + Plain);
         var address = HostAndPort.Parse(node.Status.Self.PeerAddress);
-        var path = new RootActorPath(new Address(AddressOf(stranger).Protocol, NodeSystem.Name, address.Host, address.Port)) / "user";
+        var path = new RootActorPath(new Address(GetAddress(foreign).Protocol, NodeSystem.Name, address.Host, address.Port)) / "user";
         foreach (var message in new object[] { new InvalidMessage(), "text", 1, 1L, new byte[1] })
         {
             foreach (var actor in new[] { "node", "election", "storage", "snapshots", "clock" })
-                ((ExtendedActorSystem)stranger).Provider.ResolveActorRef((path / actor).ToString()).Tell(message);
+                ((ExtendedActorSystem)foreign).Provider.ResolveActorRef((path / actor).ToString()).Tell(message);
         }
 
         await Eventually.ShouldBeAsync(

@@ -3,7 +3,7 @@ using ActorQuorum.Roles;
 namespace ActorQuorum.Voting;
 
 /// <summary>Tracks the components started so far, so that they can be disposed in reverse order if startup fails.</summary>
-internal sealed class StartedParts : IAsyncDisposable
+internal sealed class StartedComponents : IAsyncDisposable
 {
     private readonly Stack<object> _parts = new();
 
@@ -21,8 +21,8 @@ internal sealed class StartedParts : IAsyncDisposable
             switch (part)
             {
                 case RoleScripts scripts: await scripts.StopAsync().ConfigureAwait(false); break;
-                case IAsyncDisposable slow: await slow.DisposeAsync().ConfigureAwait(false); break;
-                case IDisposable quick: quick.Dispose(); break;
+                case IAsyncDisposable asyncDisposable: await asyncDisposable.DisposeAsync().ConfigureAwait(false); break;
+                case IDisposable disposable: disposable.Dispose(); break;
             }
         }
     }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Voting.Discovery;
 
 /// <summary>Counts announcements. Any thread can read the counters.</summary>
-internal sealed class DiscoveryTally
+internal sealed class DiscoveryCounters
 {
     private readonly long[] _received = new long[Enum.GetValues<AnnouncementVerdict>().Length];
     private long _sent;

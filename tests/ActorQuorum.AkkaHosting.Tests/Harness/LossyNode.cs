@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Watches;
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that randomly drops a request before applying it, or drops the response afterwards.</summary>
-internal sealed class ForgetfulNode(QuorumNode node, int seed) : IQuorumNode, IWatchedNode
+internal sealed class LossyNode(QuorumNode node, int seed) : IQuorumNode, IWatchedNode
 {
     private readonly Random _random = new(seed);
     private readonly Lock _gate = new();
@@ -17,17 +17,17 @@ internal sealed class ForgetfulNode(QuorumNode node, int seed) : IQuorumNode, IW
 
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
-        var fate = Draw(4);
-        if (fate == 0) throw new QuorumException(QuorumError.OutcomeUnknown, "the request was lost");
+        var outcome = NextRandom(4);
+        if (outcome == 0) throw new QuorumException(QuorumError.OutcomeUnknown, "the request was lost");
         var result = await node.ProposeAsync(command, cancellationToken);
-        return fate == 1 ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer was lost") : result;
+        return outcome == 1 ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer was lost") : result;
     }
 
     public Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         node.QueryAsync(query, consistency, cancellationToken);
 
-    private int Draw(int count)
+    private int NextRandom(int count)
     {
         lock (_gate) return _random.Next(count);
     }

@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Bench;
 /// Reads the gRPC status from the header fields of a response. The connection disables the dynamic table (RFC 7541 §4.2), so each
 /// field can be decoded on its own.
 /// </summary>
-internal static class OutcomeFields
+internal static class GrpcStatusReader
 {
     private const int NoStatus = -1;
     private const int Malformed = 13;
@@ -28,19 +28,19 @@ internal static class OutcomeFields
             var first = block[0];
             if (first >= 0x80)
             {
-                if (!TryNumber(ref block, 7, out _)) return Malformed;
+                if (!TryReadNumber(ref block, 7, out _)) return Malformed;
             }
             else if (first is >= 0x20 and < 0x40)
             {
-                if (!TryNumber(ref block, 5, out _)) return Malformed;
+                if (!TryReadNumber(ref block, 5, out _)) return Malformed;
             }
             else
             {
-                if (!TryNumber(ref block, first >= 0x40 ? 6 : 4, out var index)) return Malformed;
+                if (!TryReadNumber(ref block, first >= 0x40 ? 6 : 4, out var index)) return Malformed;
                 ReadOnlySpan<byte> name = default;
-                if (index == 0 && !TryText(ref block, out name, out _)) return Malformed;
-                if (!TryText(ref block, out var value, out var isCoded)) return Malformed;
-                if (name.SequenceEqual(StatusName) || name.SequenceEqual(StatusNameCoded)) status = Code(value, isCoded);
+                if (index == 0 && !TryReadText(ref block, out name, out _)) return Malformed;
+                if (!TryReadText(ref block, out var value, out var isCoded)) return Malformed;
+                if (name.SequenceEqual(StatusName) || name.SequenceEqual(StatusNameCoded)) status = ParseCode(value, isCoded);
                 else if (!isCoded && name.SequenceEqual(MessageName)) message = Uri.UnescapeDataString(Encoding.ASCII.GetString(value));
             }
         }
@@ -49,7 +49,7 @@ internal static class OutcomeFields
     }
 
     /// <summary>Parses a status code. Huffman coding saves nothing on one or two digits, so servers normally send plain text.</summary>
-    private static int Code(ReadOnlySpan<byte> value, bool isCoded)
+    private static int ParseCode(ReadOnlySpan<byte> value, bool isCoded)
     {
         if (isCoded) return value is [0x07] ? 0 : Malformed;
         var code = 0;
@@ -57,17 +57,17 @@ internal static class OutcomeFields
         return code;
     }
 
-    private static bool TryText(scoped ref ReadOnlySpan<byte> block, out ReadOnlySpan<byte> text, out bool isCoded)
+    private static bool TryReadText(scoped ref ReadOnlySpan<byte> block, out ReadOnlySpan<byte> text, out bool isCoded)
     {
         text = default;
         isCoded = !block.IsEmpty && block[0] >= 0x80;
-        if (!TryNumber(ref block, 7, out var length) || length > block.Length) return false;
+        if (!TryReadNumber(ref block, 7, out var length) || length > block.Length) return false;
         text = block[..length];
         block = block[length..];
         return true;
     }
 
-    private static bool TryNumber(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
+    private static bool TryReadNumber(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
     {
         number = 0;
         if (block.IsEmpty) return false;

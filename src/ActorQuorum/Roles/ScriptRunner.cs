@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Roles;
 
 /// <summary>Runs a script without a shell, enforces its timeout and logs its output.</summary>
-internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, TimeProvider time, ILogger logger)
+internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout, TimeProvider time, ILogger logger)
 {
     private const int BufferBytes = 16 << 10;
 
@@ -23,7 +23,7 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
 
     public async Task RunAsync(RoleScript script, ScriptRole role)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         using var process = await TryStartAsync(script, role).ConfigureAwait(false);
         if (process is null) return;
         logger.LogInformation("{Node} runs {Script} {Path} ({Fence})", node, script.Name, script.Path, role.Fence.ToString());
@@ -31,11 +31,11 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
         var output = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
             ReadAsync(process.StandardError.BaseStream, script.Name, LogLevel.Warning, outputEnd.Token));
-        var hasEnded = await EndsInTimeAsync(process, script).ConfigureAwait(false);
+        var hasExited = await WaitOrKillAsync(process, script).ConfigureAwait(false);
         await Task.WhenAny(output, Task.Delay(OutputTimeout, CancellationToken.None)).ConfigureAwait(false);
         await outputEnd.CancelAsync().ConfigureAwait(false);
         await output.ConfigureAwait(false);
-        if (hasEnded) LogEnd(script, process.ExitCode, time.GetElapsedTime(began));
+        if (hasExited) LogExit(script, process.ExitCode, time.GetElapsedTime(startedAt));
     }
 
     private async Task<Process?> TryStartAsync(RoleScript script, ScriptRole role)
@@ -85,7 +85,7 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
             {
                 ["ACTORQUORUM_CLUSTER"] = cluster,
                 ["ACTORQUORUM_NODE"] = node,
-                ["ACTORQUORUM_ROLE"] = role.Leads ? "leader" : "follower",
+                ["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower",
                 ["ACTORQUORUM_LEADER"] = role.Leader,
             },
         };
@@ -93,7 +93,7 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
         return start;
     }
 
-    private async Task<bool> EndsInTimeAsync(Process process, RoleScript script)
+    private async Task<bool> WaitOrKillAsync(Process process, RoleScript script)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
         try
@@ -126,10 +126,10 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
         }
     }
 
-    private void LogEnd(RoleScript script, int exitCode, TimeSpan took) => logger.Log(
+    private void LogExit(RoleScript script, int exitCode, TimeSpan elapsed) => logger.Log(
         exitCode == 0 ? LogLevel.Information : LogLevel.Warning,
         "{Node} {Script} ended with exit code {ExitCode} after {Milliseconds} ms",
-        node, script.Name, exitCode, (long)took.TotalMilliseconds);
+        node, script.Name, exitCode, (long)elapsed.TotalMilliseconds);
 
     private async Task ReadAsync(Stream stream, string script, LogLevel level, CancellationToken end)
     {
@@ -137,7 +137,7 @@ internal sealed class ScriptRun(string node, string cluster, TimeSpan timeout, T
         var buffer = new byte[BufferBytes];
         try
         {
-            while (await stream.ReadAsync(buffer, end).ConfigureAwait(false) is > 0 and var count) lines.Take(buffer.AsSpan(0, count));
+            while (await stream.ReadAsync(buffer, end).ConfigureAwait(false) is > 0 and var count) lines.Write(buffer.AsSpan(0, count));
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {

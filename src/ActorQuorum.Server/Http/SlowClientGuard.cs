@@ -8,12 +8,12 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>Writes large responses at the client's pace, and disconnects clients that stop reading, to free the memory.</summary>
-internal sealed class SlowClients(TimeProvider time, ILogger log)
+internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 {
     /// <summary>How long a client may take to send or read one chunk.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    public const int PieceBytes = 32 << 10;
+    public const int ChunkBytes = 32 << 10;
 
     private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
     private readonly LogThrottle _warnings = new(time, s_warningPeriod);
@@ -30,15 +30,15 @@ internal sealed class SlowClients(TimeProvider time, ILogger log)
         }
 
         using var timeout = new CancellationTokenSource(Timeout, time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, timeout.Token);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, timeout.Token);
         try
         {
             FlushResult written;
             do
             {
-                var piece = rest[..Math.Min(PieceBytes, rest.Length)];
-                rest = rest[piece.Length..];
-                written = await (piece.IsEmpty ? writer.FlushAsync(ending.Token) : writer.WriteAsync(piece, ending.Token));
+                var chunk = rest[..Math.Min(ChunkBytes, rest.Length)];
+                rest = rest[chunk.Length..];
+                written = await (chunk.IsEmpty ? writer.FlushAsync(cancellation.Token) : writer.WriteAsync(chunk, cancellation.Token));
                 timeout.CancelAfter(Timeout);
             }
             while (!rest.IsEmpty && !written.IsCompleted && !written.IsCanceled);
@@ -46,7 +46,7 @@ internal sealed class SlowClients(TimeProvider time, ILogger log)
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             Disconnect(
-                context, new($"it read less than {PieceBytes >> 10} KiB of an answer of {sizeBytes} bytes in {Timeout.TotalSeconds} s"));
+                context, new($"it read less than {ChunkBytes >> 10} KiB of an answer of {sizeBytes} bytes in {Timeout.TotalSeconds} s"));
         }
     }
 

@@ -23,7 +23,7 @@ using Microsoft.Extensions.Options;
 namespace ActorQuorum.Server.Endpoints;
 
 /// <summary>Serves a node's API from the host application's own Kestrel. It starts after the node and stops with the host.</summary>
-internal sealed class ProgramApi : IDisposable
+internal sealed class HostedApi : IDisposable
 {
     private static readonly FileDescriptor[] s_services =
     [
@@ -34,27 +34,27 @@ internal sealed class ProgramApi : IDisposable
     // How long calls in progress may continue at shutdown. Without this limit, Kestrel would wait much longer for open watches.
     private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300);
 
-    private readonly IServiceProvider _program;
+    private readonly IServiceProvider _services;
     private readonly NodeOptions _options;
     private readonly ILogger _log;
     private readonly Lazy<EtcdApi> _api;
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
 
     // One instance per node, shared if the host maps both the API and the web page.
-    private static readonly ConditionalWeakTable<QuorumStart, ProgramApi> s_apis = [];
+    private static readonly ConditionalWeakTable<QuorumStart, HostedApi> s_apis = [];
 
     /// <summary>The API itself is created once the host has started, or on the first request if that comes earlier.</summary>
-    private ProgramApi(IServiceProvider program, NodeOptions options)
+    private HostedApi(IServiceProvider hostServices, NodeOptions options)
     {
-        RefuseServerSettings(options.Server);
-        AcceptUrlsAsAuthority(program);
-        _program = program;
+        RejectStandaloneSettings(options.Server);
+        AcceptUrlsAsAuthority(hostServices);
+        _services = hostServices;
         _options = options;
-        _log = program.GetRequiredService<ILoggerFactory>().CreateLogger<EtcdServer>();
+        _log = hostServices.GetRequiredService<ILoggerFactory>().CreateLogger<EtcdServer>();
         _api = new(Create);
-        var lifetime = program.GetRequiredService<IHostApplicationLifetime>();
+        var lifetime = hostServices.GetRequiredService<IHostApplicationLifetime>();
         lifetime.ApplicationStarted.Register(OnStarted);
-        lifetime.ApplicationStopping.Register(() => _ending.CancelAfter(s_drainTime));
+        lifetime.ApplicationStopping.Register(() => _stopping.CancelAfter(s_drainTime));
         lifetime.ApplicationStopped.Register(Dispose);
     }
 
@@ -62,57 +62,57 @@ internal sealed class ProgramApi : IDisposable
     public static IEnumerable<string> ApiPaths =>
     [
         .. s_services.SelectMany(file => file.Services).Select(service => $"/{service.FullName}/{{method}}"),
-        GatewayRoutes.Prefix + "{**path}", GatewayRoutes.OlderPrefix + "{**path}",
+        GatewayRoutes.Prefix + "{**path}", GatewayRoutes.LegacyPrefix + "{**path}",
     ];
 
     public static IEnumerable<string> PagePaths => NodePages.Paths;
 
     /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
-    public static ProgramApi Of(IServiceProvider program) => program.GetService<QuorumStart>() is { } start
-        ? s_apis.GetValue(start, _ => new(program, start.Options))
+    public static HostedApi GetOrCreate(IServiceProvider hostServices) => hostServices.GetService<QuorumStart>() is { } start
+        ? s_apis.GetValue(start, _ => new(hostServices, start.Options))
         : throw new InvalidOperationException(
             "There is no node to serve: call builder.Services.AddActorQuorum(builder.Configuration) first.");
 
     /// <summary>Handles a request under the prefix at which the host mapped the web page.</summary>
     /// <param name="context">The request.</param>
     /// <param name="path">The path below the prefix. Null for the prefix itself.</param>
-    public async Task AnswerAsync(HttpContext context, string? path)
+    public async Task HandleAsync(HttpContext context, string? path)
     {
         var request = context.Request;
-        var (whole, rest) = (request.Path, "/" + path);
-        if (!whole.Value!.EndsWith(rest, StringComparison.Ordinal))
+        var (fullPath, rest) = (request.Path, "/" + path);
+        if (!fullPath.Value!.EndsWith(rest, StringComparison.Ordinal))
         {
             // The page uses relative URLs, so its own URL must end with a slash.
-            context.Response.Redirect(whole.Value[(whole.Value.LastIndexOf('/') + 1)..] + "/");
+            context.Response.Redirect(fullPath.Value[(fullPath.Value.LastIndexOf('/') + 1)..] + "/");
             return;
         }
 
         var prefix = request.PathBase;
-        (request.PathBase, request.Path) = (prefix.Add(new PathString(whole.Value[..^rest.Length])), new(rest));
+        (request.PathBase, request.Path) = (prefix.Add(new PathString(fullPath.Value[..^rest.Length])), new(rest));
         try
         {
-            await AnswerAsync(context);
+            await HandleAsync(context);
         }
         finally
         {
-            (request.PathBase, request.Path) = (prefix, whole);
+            (request.PathBase, request.Path) = (prefix, fullPath);
         }
     }
 
-    public async Task AnswerAsync(HttpContext context)
+    public async Task HandleAsync(HttpContext context)
     {
         var api = _api.Value;
 
         // The API checks the size of each message. Kestrel would limit the whole stream of a watch.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } body) body.MaxRequestBodySize = null;
         var (endpoint, services) = (context.GetEndpoint(), context.Features.Get<IServiceProvidersFeature>());
-        using var ending = _ending.Token.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
+        using var abortRegistration = _stopping.Token.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
         try
         {
             // The API has its own services and its own routes.
             context.SetEndpoint(null);
             context.Features.Set<IServiceProvidersFeature>(api);
-            await api.AnswerAsync(context);
+            await api.HandleAsync(context);
 
             // The host's middleware may block. Yield, so that it does not delay other responses in the same batch (AnswerBatches).
             await Task.Yield();
@@ -127,10 +127,10 @@ internal sealed class ProgramApi : IDisposable
     public void Dispose()
     {
         if (_api.IsValueCreated) _api.Value.Dispose();
-        _ending.Dispose();
+        _stopping.Dispose();
     }
 
-    private static void RefuseServerSettings(ServerOptions server)
+    private static void RejectStandaloneSettings(ServerOptions server)
     {
         var setting = server.Tls is not null ? "server.tls" : server.AdminAddress is not null ? "server.admin-address" : null;
         if (setting is null) return;
@@ -140,15 +140,15 @@ internal sealed class ProgramApi : IDisposable
     }
 
     /// <summary>For some commands, etcdctl 3.4 sends a URL instead of host:port.</summary>
-    private static void AcceptUrlsAsAuthority(IServiceProvider program)
+    private static void AcceptUrlsAsAuthority(IServiceProvider hostServices)
     {
-        var kestrel = program.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
+        var kestrel = hostServices.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
         var other = kestrel.RequestHeaderEncodingSelector;
-        kestrel.RequestHeaderEncodingSelector = header => AuthorityEncoding.Of(header) ?? other(header);
+        kestrel.RequestHeaderEncodingSelector = header => AuthorityEncoding.ForHeader(header) ?? other(header);
     }
 
     private EtcdApi Create() => new(
-        _program.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
+        _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
         admin: null, isTls: null, TimeProvider.System, _log);
 
     private void OnStarted()
@@ -156,7 +156,7 @@ internal sealed class ProgramApi : IDisposable
         // Metrics are exported from now on, even without requests.
         _ = _api.Value;
         var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.Client ?? "";
-        var addresses = _program.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
+        var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (client.Length > 0 && addresses.Count > 0
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))

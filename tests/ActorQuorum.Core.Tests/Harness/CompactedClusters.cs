@@ -1,7 +1,7 @@
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>Clusters whose logs start after a snapshot.</summary>
-internal static class Compacted
+internal static class CompactedClusters
 {
     /// <summary>A leader of three nodes that has applied eleven entries and has a snapshot of them.</summary>
     public static CoreNode Leader(long trailing, int isolated = 0, int behind = 10)

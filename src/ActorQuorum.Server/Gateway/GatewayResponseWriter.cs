@@ -11,7 +11,7 @@ namespace ActorQuorum.Server.Gateway;
 /// <summary>
 /// Writes a response stream as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c> for an error.
 /// </summary>
-internal sealed class GatewayAnswers(HttpResponse response, SlowClients clients) : IServerStreamWriter<IMessage>
+internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients) : IServerStreamWriter<IMessage>
 {
     public WriteOptions? WriteOptions { get; set; }
 
@@ -27,7 +27,7 @@ internal sealed class GatewayAnswers(HttpResponse response, SlowClients clients)
     /// <summary>Writes an error as the last line. If it is the first line, it also determines the HTTP status.</summary>
     public async Task WriteErrorAsync(Status error)
     {
-        var httpStatus = HttpReply.HttpStatusOf(error.StatusCode);
+        var httpStatus = HttpReply.ToHttpStatus(error.StatusCode);
         if (!response.HasStarted)
         {
             response.StatusCode = httpStatus;

@@ -1,12 +1,12 @@
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>Tracks the running instances of an actor that should have only one instance at a time.</summary>
-internal sealed class Runs
+internal sealed class InstanceTracker
 {
     private readonly Lock _gate = new();
     private readonly List<string> _running = [];
 
-    public int Most { get; private set; }
+    public int MaxConcurrent { get; private set; }
 
     /// <summary>The addresses of the systems with a running instance.</summary>
     public string[] Running
@@ -17,17 +17,17 @@ internal sealed class Runs
         }
     }
 
-    public void Begin(string where)
+    public void Begin(string address)
     {
         lock (_gate)
         {
-            _running.Add(where);
-            Most = Math.Max(Most, _running.Count);
+            _running.Add(address);
+            MaxConcurrent = Math.Max(MaxConcurrent, _running.Count);
         }
     }
 
-    public void End(string where)
+    public void End(string address)
     {
-        lock (_gate) _running.Remove(where);
+        lock (_gate) _running.Remove(address);
     }
 }

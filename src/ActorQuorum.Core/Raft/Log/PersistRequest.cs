@@ -17,7 +17,7 @@ internal sealed record LogBase(long Index, long Term, bool IsReset);
 /// <param name="Generation">The log generation. Every truncation increments it, so that stale acknowledgements can be ignored.</param>
 /// <param name="Sequence">The sequence number of this request, echoed in the acknowledgement.</param>
 /// <param name="OnceDurable">Messages to send after this change is durable.</param>
-internal sealed record Persist(
+internal sealed record PersistRequest(
     int Group, HardState? State, long TruncateFrom, ImmutableArray<Entry> Entries,
     long LastIndex, long Generation, long Sequence, ImmutableArray<RaftMessage> OnceDurable)
 {

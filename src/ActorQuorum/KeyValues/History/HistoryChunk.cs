@@ -1,18 +1,18 @@
 namespace ActorQuorum.KeyValues.History;
 
 /// <summary>A node of the linked list in <see cref="KeyHistory"/>. One thread writes, and any thread can read.</summary>
-internal sealed class HistoryPiece(HistoryPiece? previous, long firstRevision, long addedBytes)
+internal sealed class HistoryChunk(HistoryChunk? previous, long firstRevision, long precedingBytes)
 {
     public const int Length = 1024;
 
-    private volatile HistoryPiece? _previous = previous;
-    private volatile HistoryPiece? _next;
+    private volatile HistoryChunk? _previous = previous;
+    private volatile HistoryChunk? _next;
     private volatile int _count;
 
     public long FirstRevision { get; } = firstRevision;
 
     /// <summary>The total size of all versions added before this chunk.</summary>
-    public long AddedBytes { get; } = addedBytes;
+    public long PrecedingBytes { get; } = precedingBytes;
 
     /// <summary>The slot of a removed version is null.</summary>
     public KeyVersion?[] Versions { get; } = new KeyVersion?[Length];
@@ -24,13 +24,13 @@ internal sealed class HistoryPiece(HistoryPiece? previous, long firstRevision, l
         set => _count = value;
     }
 
-    public HistoryPiece? Previous
+    public HistoryChunk? Previous
     {
         get => _previous;
         set => _previous = value;
     }
 
-    public HistoryPiece? Next
+    public HistoryChunk? Next
     {
         get => _next;
         set => _next = value;

@@ -12,17 +12,17 @@ namespace ActorQuorum.Auth;
 /// </summary>
 /// <param name="machine">The state machine, restored from the snapshot.</param>
 /// <param name="durable">The log after the snapshot.</param>
-internal sealed class StartedAuth(KeyValueStore machine, DurableState durable)
+internal sealed class StartupAuthGuard(KeyValueStore machine, DurableState durable)
 {
     private readonly long _enabledAt =
-        durable.Entries.LastOrDefault(entry => entry.Index > durable.Snapshot.Index && Enables(entry))?.Index ?? 0;
+        durable.Entries.LastOrDefault(entry => entry.Index > durable.Snapshot.Index && EnablesAuth(entry))?.Index ?? 0;
 
-    public AuthState At(long appliedIndex) => appliedIndex < _enabledAt ? AuthState.Locked : machine.Auth;
+    public AuthState GetState(long appliedIndex) => appliedIndex < _enabledAt ? AuthState.Locked : machine.Auth;
 
-    private static bool Enables(Entry entry)
+    private static bool EnablesAuth(Entry entry)
     {
         if (entry.Kind != EntryKind.Command) return false;
-        if (!Command.TryOpen(entry.Payload, out var kind, out var request) || kind != CommandKind.Auth) return false;
+        if (!Command.TryDecode(entry.Payload, out var kind, out var request) || kind != CommandKind.Auth) return false;
         try
         {
             return AuthChange.Parser.ParseFrom(request.Span).Kind == AuthChange.Types.Kind.Enable;

@@ -3,7 +3,7 @@ namespace ActorQuorum.Core;
 /// <summary>
 /// A token bucket that limits bytes per second. An item larger than the burst size still passes, but later items wait longer.
 /// </summary>
-internal sealed class RateBound(long bytesPerSecond)
+internal sealed class ByteRateLimiter(long bytesPerSecond)
 {
     /// <summary>The size of the bucket, expressed as the time that it takes to fill.</summary>
     private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(100);
@@ -13,7 +13,7 @@ internal sealed class RateBound(long bytesPerSecond)
     private TimeSpan _last;
 
     /// <summary>Whether the next item can pass now.</summary>
-    public bool IsOpen(TimeSpan now)
+    public bool HasCapacity(TimeSpan now)
     {
         _bytes = Math.Min(_maxBytes, _bytes + ((now - _last).TotalSeconds * bytesPerSecond));
         _last = now;

@@ -19,13 +19,13 @@ using VotingMetric = ActorQuorum.Configuration.VotingMetric;
 namespace ActorQuorum.Voting;
 
 /// <summary>Prepares a node for startup: validates its settings, opens its port, and chooses its name and address.</summary>
-internal static class VotingStart
+internal static class VotingStartup
 {
     /// <summary>How many more ports are tried if the configured one is in use.</summary>
     private const int PortLimit = 100;
 
     /// <summary>Hashes the name with a prefix, so that the id differs from that of a Raft cluster with the same name.</summary>
-    public static ulong ClusterIdOf(string clusterName) =>
+    public static ulong GetClusterId(string clusterName) =>
         Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"constant\0{clusterName}"))));
 
     /// <summary>Listens on the configured port, or on the next free one.</summary>
@@ -54,18 +54,18 @@ internal static class VotingStart
         options.DataDirectory is { } directory ? EpochFile.Open(files, directory, clusterId) : new MemoryEpochStore();
 
     /// <summary>Creates the identity that this node announces. A node gets a new id every time it starts.</summary>
-    public static VotingMember SelfOf(VotingNodeOptions options, IPEndPoint listeningOn, TimeProvider time)
+    public static VotingMember CreateSelf(VotingNodeOptions options, IPEndPoint listeningOn, TimeProvider time)
     {
         var name = options.Name ?? string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}:{listeningOn.Port}");
-        var host = options.AdvertisedAddress ?? HostOf(options, listeningOn.Address).ToString();
+        var host = options.AdvertisedAddress ?? GetHost(options, listeningOn.Address).ToString();
         var birth = time.GetUtcNow().ToUnixTimeMilliseconds();
-        return new(VotingMember.IdOf(name, host, listeningOn.Port, birth, Draw()), name, host, listeningOn.Port, birth);
+        return new(VotingMember.ComputeId(name, host, listeningOn.Port, birth, NextRandom()), name, host, listeningOn.Port, birth);
     }
 
-    public static VotingOptions CoreOptionsOf(VotingNodeOptions options, VotingMember self) => new()
+    public static VotingOptions ToCoreOptions(VotingNodeOptions options, VotingMember self) => new()
     {
         Self = self,
-        Seed = Draw(),
+        Seed = NextRandom(),
         Metric = options.Election.Metric == VotingMetric.Port
             ? Core.Voting.VotingMetric.LowestPort
             : Core.Voting.VotingMetric.EarliestBirth,
@@ -75,10 +75,10 @@ internal static class VotingStart
         Discovery = options.Election.DiscoveryWindow,
         StopAfter = options.Election.StopActing,
         LostAfter = options.Election.Lost,
-        Tick = TickOf(options.Election),
+        Tick = GetTickInterval(options.Election),
     };
 
-    public static IPEndPoint BroadcastOf(VotingNodeOptions options) =>
+    public static IPEndPoint GetBroadcastEndPoint(VotingNodeOptions options) =>
         IPAddress.TryParse(options.BroadcastAddress, out var address) && address.AddressFamily == AddressFamily.InterNetwork
             ? new(address, options.BroadcastPort)
             : throw new ArgumentException(
@@ -86,8 +86,8 @@ internal static class VotingStart
 
     public static void Check(VotingNodeOptions options)
     {
-        if (options.Name is { } name && PeerContact.ValidateName(name) is { } why)
-            throw new ArgumentException($"the node's name is invalid: {why}.", nameof(options));
+        if (options.Name is { } name && PeerContact.ValidateName(name) is { } problem)
+            throw new ArgumentException($"the node's name is invalid: {problem}.", nameof(options));
         if (options.Port is < 0 or > ushort.MaxValue)
             throw new ArgumentException($"the port {options.Port} is invalid; use 0 to 65535.", nameof(options));
         if (options.BroadcastPort is < 1 or > ushort.MaxValue)
@@ -100,7 +100,7 @@ internal static class VotingStart
                 $"no node can connect to the advertised address \"{advertised}\"; "
                 + "use an address or host name of this machine, without a port.",
                 nameof(options));
-        _ = BroadcastOf(options);
+        _ = GetBroadcastEndPoint(options);
         Check(options.Election);
     }
 
@@ -118,21 +118,21 @@ internal static class VotingStart
     /// Ticks only twice per heartbeat, so that an idle node rarely wakes up. A deadline can be detected up to one tick late, so the
     /// interval is capped at a third of the margin between the <c>stop-acting</c> and <c>lost</c> timeouts.
     /// </summary>
-    private static TimeSpan TickOf(VotingElectionOptions election)
+    private static TimeSpan GetTickInterval(VotingElectionOptions election)
     {
-        var (wanted, most) = (election.Heartbeat / 2, (election.Lost - election.StopActing) / 3);
-        return wanted < most ? wanted : most;
+        var (preferred, max) = (election.Heartbeat / 2, (election.Lost - election.StopActing) / 3);
+        return preferred < max ? preferred : max;
     }
 
     private static bool IsReachable(string host) =>
         PeerContact.IsHost(host) && !(IPAddress.TryParse(host, out var address) && ReachableAddress.IsUnspecified(address));
 
-    private static IPAddress HostOf(VotingNodeOptions options, IPAddress listeningOn) => ReachableAddress.IsUnspecified(listeningOn)
-        ? ReachableAddress.Toward(BroadcastOf(options).Address)
+    private static IPAddress GetHost(VotingNodeOptions options, IPAddress listeningOn) => ReachableAddress.IsUnspecified(listeningOn)
+        ? ReachableAddress.FindLocalAddress(GetBroadcastEndPoint(options).Address)
         : listeningOn;
 
     private static bool MayTryNext(VotingNodeOptions options, int port) =>
         options.TakesNextFreePort && options.Port != 0 && port < ushort.MaxValue && port - options.Port < PortLimit;
 
-    private static ulong Draw() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    private static ulong NextRandom() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Tests.PublicApi;
 
 /// <summary>Nodes of one cluster in this process, without disks or sockets.</summary>
-internal sealed class OwnCluster : IAsyncDisposable
+internal sealed class InMemoryCluster : IAsyncDisposable
 {
     private readonly MemberOptions[] _members;
     private readonly Dictionary<string, QuorumNode> _nodes = [];
 
-    public OwnCluster(int count) =>
+    public InMemoryCluster(int count) =>
         _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
 
     public TestNetwork Network { get; } = new();
@@ -21,9 +21,9 @@ internal sealed class OwnCluster : IAsyncDisposable
 
     public QuorumNode this[string name] => _nodes[name];
 
-    public static async Task<OwnCluster> StartAsync(int count, Action<QuorumBuilder>? configure = null, TimeSpan? electionTimeout = null)
+    public static async Task<InMemoryCluster> StartAsync(int count, Action<QuorumBuilder>? configure = null, TimeSpan? electionTimeout = null)
     {
-        var cluster = new OwnCluster(count) { ElectionTimeout = electionTimeout ?? new ElectionOptions().Timeout };
+        var cluster = new InMemoryCluster(count) { ElectionTimeout = electionTimeout ?? new ElectionOptions().Timeout };
         foreach (var member in cluster._members) await cluster.StartAsync(member.Name, configure);
         return cluster;
     }
@@ -43,14 +43,14 @@ internal sealed class OwnCluster : IAsyncDisposable
     }
 
     /// <summary>Starts a node that was attached to the cluster, using the member list that the cluster returned.</summary>
-    public Task<QuorumNode> JoinAsync(string name, QuorumNode told, IReadOnlyList<MemberInfo> members)
+    public Task<QuorumNode> JoinAsync(string name, QuorumNode existingNode, IReadOnlyList<MemberInfo> members)
     {
-        var alone = Options("n1") with { Name = name, Members = [new($"{name}", $"{name}:1", $"{name}:2")] };
-        return StartAsync(name, change: _ => alone with { Join = ClusterJoin.Find(alone, told.Status.ClusterId, members) });
+        var options = Options("n1") with { Name = name, Members = [new($"{name}", $"{name}:1", $"{name}:2")] };
+        return StartAsync(name, change: _ => options with { Join = ClusterJoin.Find(options, existingNode.Status.ClusterId, members) });
     }
 
     /// <summary>Waits until the given nodes (all nodes by default) agree on a leader, and returns it.</summary>
-    public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> among) => Leadership.LeaderAsync(among.Any() ? among : Nodes);
+    public Task<QuorumNode> LeaderAsync(params IEnumerable<QuorumNode> nodes) => Leadership.LeaderAsync(nodes.Any() ? nodes : Nodes);
 
     /// <summary>Breaks the connection from one node to another, and waits until the sender has noticed.</summary>
     public async Task CutAsync(QuorumNode from, QuorumNode to)

@@ -11,8 +11,8 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
-internal sealed class GrpcCalls(
-    LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, SlowClients clients, ServerInstruments instruments)
+internal sealed class GrpcMiddleware(
+    LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, SlowClientGuard clients, ServerInstruments instruments)
 {
     private const string StatusHeader = "grpc-status";
     private const string MessageHeader = "grpc-message";
@@ -23,19 +23,19 @@ internal sealed class GrpcCalls(
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         var method = context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method;
         var takenBytes = 0;
         try
         {
             var refusal = Status.DefaultSuccess;
-            if (method is not null && leader.IsBrokenBy(context.Request))
+            if (method is not null && leader.ShouldReject(context.Request))
             {
                 refusal = ErrorTable.NoLeader;
             }
             else if (method?.Type == MethodType.Unary)
             {
-                (takenBytes, refusal) = await limits.EnterAsync(context.Request.BodyReader, context.RequestAborted);
+                (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context.RequestAborted);
             }
             else if (method is not null)
             {
@@ -63,7 +63,7 @@ internal sealed class GrpcCalls(
 
             if (!context.Response.HasStarted && context.Response.Headers[MessageHeader] == UnhandledMessage)
             {
-                Refuse(context.Response, ErrorTable.NotAMessage);
+                Refuse(context.Response, ErrorTable.InvalidMessage);
             }
         }
         finally
@@ -71,8 +71,8 @@ internal sealed class GrpcCalls(
             budget.Return(takenBytes);
         }
 
-        instruments.Answered(
-            ServerInstruments.Grpc, method?.FullName, StatusOf(context.Response), began,
+        instruments.RecordCall(
+            ServerInstruments.Grpc, method?.FullName, GetStatusCode(context.Response), startedAt,
             method is not (null or { Type: MethodType.Unary }));
     }
 
@@ -84,7 +84,7 @@ internal sealed class GrpcCalls(
         response.Headers[MessageHeader] = status.Detail;
     }
 
-    private static StatusCode StatusOf(HttpResponse response)
+    private static StatusCode GetStatusCode(HttpResponse response)
     {
         var trailers = response.HttpContext.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpResponseTrailersFeature>()?.Trailers;
         var status = trailers is not null && trailers.TryGetValue(StatusHeader, out var trailer) ? trailer : response.Headers[StatusHeader];

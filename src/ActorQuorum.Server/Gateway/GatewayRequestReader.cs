@@ -10,7 +10,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>Reads a request stream from an HTTP body, returning each JSON document as soon as it is complete.</summary>
-internal sealed class GatewayRequests(PipeReader body, MessageDescriptor type, int limitBytes, MemoryBudget budget)
+internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor type, int limitBytes, MemoryBudget budget)
     : IAsyncStreamReader<IMessage>, IDisposable
 {
     private static readonly JsonReaderState s_start = new(new JsonReaderOptions { AllowMultipleValues = true });

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>Logs rejected calls from deleted or unknown users, at most once per user and period.</summary>
-internal sealed class UnknownUsers(ILogger log, TimeProvider time)
+internal sealed class UnknownUserLog(ILogger log, TimeProvider time)
 {
     // Prevents log flooding, because anyone can send a token with an arbitrary name.
     private const int MaxLines = 20;
@@ -13,16 +13,16 @@ internal sealed class UnknownUsers(ILogger log, TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly HashSet<string> _logged = new(StringComparer.Ordinal);
-    private long _began = time.GetTimestamp();
+    private long _periodStart = time.GetTimestamp();
 
-    public void Add(string user, string proof, ConnectionInfo connection)
+    public void Add(string user, string credentialKind, ConnectionInfo connection)
     {
         lock (_gate)
         {
-            if (time.GetElapsedTime(_began) >= s_period)
+            if (time.GetElapsedTime(_periodStart) >= s_period)
             {
                 _logged.Clear();
-                _began = time.GetTimestamp();
+                _periodStart = time.GetTimestamp();
             }
 
             if (_logged.Count == MaxLines || !_logged.Add(user)) return;
@@ -30,6 +30,6 @@ internal sealed class UnknownUsers(ILogger log, TimeProvider time)
 
         log.LogWarning(
             "refused a call from {Client}: its {Proof} is for the user {User}, who does not exist",
-            connection.RemoteIpAddress, proof, PeerGate.Shown(user));
+            connection.RemoteIpAddress, credentialKind, PeerGate.Sanitize(user));
     }
 }
