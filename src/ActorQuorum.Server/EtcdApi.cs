@@ -7,7 +7,6 @@ using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Metrics;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -25,7 +24,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     private readonly ServerServices _services;
     private readonly NodeMetrics _metrics;
-    private readonly RequestDelegate _grpc;
+    private readonly GrpcRoutes _routes;
+    private readonly GrpcMiddleware _grpc;
     private readonly JsonGateway _gateway;
     private readonly NodePages _pages;
     private readonly BrowserCheck _browsers;
@@ -41,7 +41,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _metrics = new(node, metrics, Budget);
         _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, time, log);
         RequestServices = _services.Provider;
-        _grpc = _services.BuildGrpc(new(leader, new(messageLimitBytes, Budget, time), Budget, _services.Clients, Instruments));
+        _routes = _services.BuildRoutes();
+        _grpc = new(leader, new(messageLimitBytes, Budget, time), Budget, _services.Clients, Instruments);
         _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Clients, Instruments, time);
         _pages = new(node, _metrics.Reader, admin);
         _browsers = new(node, server);
@@ -56,16 +57,15 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     /// <summary>Passes a request to gRPC, to the JSON gateway or to a page.</summary>
     /// <param name="context">The request. It must use this object's <see cref="RequestServices"/>.</param>
-    public async Task HandleAsync(HttpContext context)
+    public Task HandleAsync(HttpContext context)
     {
-        try
-        {
-            await RouteAsync(context);
-        }
-        catch (Exception error) when (IsClientDisconnect(error, context.RequestAborted))
-        {
-            // The client has disconnected, so no response is needed.
-        }
+        var request = context.Request;
+        var route = HttpProtocol.IsHttp2(request.Protocol) ? _routes.Find(request) : null;
+
+        // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
+        return route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null)
+            ? _grpc.InvokeAsync(context, route)
+            : HandleHttpAsync(context);
     }
 
     public void Dispose()
@@ -74,26 +74,22 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _services.Dispose();
     }
 
-    private static bool IsClientDisconnect(Exception exception, CancellationToken aborted) =>
-        exception is ConnectionResetException or ConnectionAbortedException
-        || (exception is OperationCanceledException or IOException && aborted.IsCancellationRequested);
-
-    private Task RouteAsync(HttpContext context)
+    private async Task HandleHttpAsync(HttpContext context)
     {
-        var path = context.Request.Path.Value!;
-        var page = _pages.Find(path);
-        var isJson = JsonGateway.Owns(path);
-        var file = HttpMethods.IsGet(context.Request.Method) ? PageFile.Find(path) : null;
-        var isGrpc = page is null && file is null && !isJson && HttpProtocol.IsHttp2(context.Request.Protocol);
-
-        // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
-        if ((!isGrpc || context.Request.Headers.Origin.Count > 0) && _browsers.Validate(context.Request) is { } refusal)
-            return HttpReply.Failure(refusal).SendAsync(context);
-        return isGrpc ? _grpc(context)
-            : page is not null ? ServePageAsync(context, page)
-            : isJson ? _gateway.AnswerAsync(context)
-            : file is not null ? file.SendAsync(context)
-            : HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
+        var (request, path) = (context.Request, context.Request.Path.Value!);
+        try
+        {
+            if (GrpcMiddleware.IsGrpc(request) && request.Headers.Origin.Count == 0) _grpc.RefuseUnknownMethod(context);
+            else if (_browsers.Validate(request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
+            else if (_pages.Find(path) is { } page) await ServePageAsync(context, page);
+            else if (JsonGateway.Owns(path)) await _gateway.AnswerAsync(context);
+            else if (HttpMethods.IsGet(request.Method) && PageFile.Find(path) is { } file) await file.SendAsync(context);
+            else await HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
+        }
+        catch (Exception error) when (error.IsClientDisconnect(context))
+        {
+            // The client has disconnected, so no response is needed.
+        }
     }
 
     private static async Task ServePageAsync(HttpContext context, Func<HttpContext, Task<HttpReply>> page)

@@ -105,8 +105,7 @@ public sealed class EtcdServer : IAsyncDisposable
         var refusalLog = new RefusedConnectionLog(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);
-        var sockets = new SocketTransportFactory(
-            Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadBufferBytes }), loggers);
+        var sockets = new SocketTransportFactory(Options.Create(CreateSocketOptions()), loggers);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, log);
         var port = new SharedPort(sockets, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
         var kestrel = new KestrelServer(Options.Create(options), port, loggers);
@@ -155,6 +154,17 @@ public sealed class EtcdServer : IAsyncDisposable
         options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
         return options;
     }
+
+    private static SocketTransportOptions CreateSocketOptions() => new()
+    {
+        MaxReadBufferSize = ReadBufferBytes,
+
+        // Saves one system call per read, at the cost of a 4 KiB buffer for each idle connection.
+        WaitForDataBeforeAllocatingBuffer = false,
+
+        // Fewer queues wake fewer threads, which leaves processor time for the actors.
+        IOQueueCount = Math.Clamp(Environment.ProcessorCount / 2, 1, 16),
+    };
 
     private static ListenOptions Listen(KestrelServerOptions options, IPEndPoint endPoint)
     {

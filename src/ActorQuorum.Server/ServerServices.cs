@@ -17,7 +17,6 @@ using ActorQuorum.Server.Watches;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -76,14 +75,7 @@ internal sealed class ServerServices : IDisposable
 
     public IServiceProvider Provider => _provider ??= _registrations.BuildServiceProvider();
 
-    public RequestDelegate BuildGrpc(GrpcMiddleware calls)
-    {
-        var pipeline = new ApplicationBuilder(Provider);
-        pipeline.UseRouting();
-        pipeline.Use(calls.InvokeAsync);
-        pipeline.UseEndpoints(endpoints => _endpoints.ForEach(map => map(endpoints)));
-        return pipeline.Build();
-    }
+    public GrpcRoutes BuildRoutes() => new(Provider, endpoints => _endpoints.ForEach(map => map(endpoints)));
 
     public void Dispose()
     {
@@ -105,9 +97,7 @@ internal sealed class ServerServices : IDisposable
         // gRPC would log each refused call. The interceptor logs only errors of the server.
         _registrations.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance);
         _registrations.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>));
-        _registrations.AddSingleton(new System.Diagnostics.DiagnosticListener("ActorQuorum.Server"));
-        _registrations.AddMetrics();
-        _registrations.AddGrpc(options => options.MaxReceiveMessageSize = messageLimitBytes)
+        _registrations.AddGrpc(options => (options.MaxReceiveMessageSize, options.IgnoreUnknownServices) = (messageLimitBytes, true))
             .AddServiceOptions<LeaseService>(options => options.MaxReceiveMessageSize = LeaseMessageBytes)
             .AddServiceOptions<WatchService>(options => options.MaxReceiveMessageSize = WatchMessageBytes);
 

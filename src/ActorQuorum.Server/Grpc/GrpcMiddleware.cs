@@ -4,7 +4,6 @@ using ActorQuorum.Runtime;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
-using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
@@ -14,6 +13,7 @@ namespace ActorQuorum.Server.Grpc;
 internal sealed class GrpcMiddleware(
     LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, SlowClientGuard clients, ServerInstruments instruments)
 {
+    private const string ContentType = "application/grpc";
     private const string StatusHeader = "grpc-status";
     private const string MessageHeader = "grpc-message";
 
@@ -21,23 +21,32 @@ internal sealed class GrpcMiddleware(
     // not be parsed.
     private const string UnhandledMessage = "Exception was thrown by handler.";
 
-    public async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    public static bool IsGrpc(HttpRequest request) =>
+        HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(ContentType, StringComparison.OrdinalIgnoreCase) == true;
+
+    public void RefuseUnknownMethod(HttpContext context)
+    {
+        Refuse(context.Response, new(StatusCode.Unimplemented, "Method is unimplemented."));
+        instruments.RecordCall(ServerInstruments.Grpc, method: null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
+    }
+
+    public async Task InvokeAsync(HttpContext context, GrpcRoute route)
     {
         var startedAt = Stopwatch.GetTimestamp();
-        var method = context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method;
+        var isUnary = route.Method.Type == MethodType.Unary;
         var takenBytes = 0;
         try
         {
             var refusal = Status.DefaultSuccess;
-            if (method is not null && leader.ShouldReject(context.Request))
+            if (leader.ShouldReject(context.Request))
             {
                 refusal = ErrorTable.NoLeader;
             }
-            else if (method?.Type == MethodType.Unary)
+            else if (isUnary)
             {
                 (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context.RequestAborted);
             }
-            else if (method is not null)
+            else
             {
                 takenBytes = budget.TryTake(MemoryBudget.CallBytes) ? MemoryBudget.CallBytes : 0;
                 refusal = takenBytes > 0 ? Status.DefaultSuccess : ErrorTable.TooManyRequests;
@@ -47,9 +56,9 @@ internal sealed class GrpcMiddleware(
             {
                 Refuse(context.Response, refusal);
             }
-            else if (method is null or { Type: MethodType.Unary })
+            else if (isUnary)
             {
-                await next(context);
+                await route.HandleAsync(context);
                 if (context.Features.Get<LongAnswer>() is { } answer)
                 {
                     await clients.WriteAsync(context, answer.Rest);
@@ -58,7 +67,7 @@ internal sealed class GrpcMiddleware(
             else
             {
                 await using var supervision = leader.Supervise(context);
-                await next(context);
+                await route.HandleAsync(context);
             }
 
             if (!context.Response.HasStarted && context.Response.Headers[MessageHeader] == UnhandledMessage)
@@ -66,20 +75,22 @@ internal sealed class GrpcMiddleware(
                 Refuse(context.Response, ErrorTable.InvalidMessage);
             }
         }
+        catch (Exception error) when (error.IsClientDisconnect(context))
+        {
+            return;
+        }
         finally
         {
             budget.Return(takenBytes);
         }
 
-        instruments.RecordCall(
-            ServerInstruments.Grpc, method?.FullName, GetStatusCode(context.Response), startedAt,
-            method is not (null or { Type: MethodType.Unary }));
+        instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, GetStatusCode(context.Response), startedAt, !isUnary);
     }
 
     /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>
     private static void Refuse(HttpResponse response, Status status)
     {
-        response.ContentType = "application/grpc";
+        response.ContentType = ContentType;
         response.Headers[StatusHeader] = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
         response.Headers[MessageHeader] = status.Detail;
     }

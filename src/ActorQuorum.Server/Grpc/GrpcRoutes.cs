@@ -1,0 +1,41 @@
+using Grpc.AspNetCore.Server;
+using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace ActorQuorum.Server.Grpc;
+
+/// <summary>A gRPC method and the handler that Grpc.AspNetCore built for it.</summary>
+internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync);
+
+/// <summary>
+/// Finds gRPC methods by path. All paths are literals, so a dictionary is enough, and it costs less than the routing middleware.
+/// </summary>
+internal sealed class GrpcRoutes
+{
+    private readonly Dictionary<string, GrpcRoute> _routes = new(StringComparer.Ordinal);
+
+    public GrpcRoutes(IServiceProvider services, Action<IEndpointRouteBuilder> mapServices)
+    {
+        var builder = new Builder(services);
+        mapServices(builder);
+        foreach (var endpoint in builder.DataSources.SelectMany(source => source.Endpoints))
+        {
+            var method = endpoint.Metadata.GetRequiredMetadata<GrpcMethodMetadata>().Method;
+            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!));
+        }
+    }
+
+    public GrpcRoute? Find(HttpRequest request) =>
+        HttpMethods.IsPost(request.Method) && _routes.TryGetValue(request.Path.Value!, out var route) ? route : null;
+
+    private sealed class Builder(IServiceProvider services) : IEndpointRouteBuilder
+    {
+        public IServiceProvider ServiceProvider => services;
+
+        public ICollection<EndpointDataSource> DataSources { get; } = [];
+
+        public IApplicationBuilder CreateApplicationBuilder() => new ApplicationBuilder(services);
+    }
+}
