@@ -14,6 +14,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     private readonly QuorumNode _node;
     private readonly EtcdServer _server;
     private readonly ILogger _logger;
+    private readonly IdleMemory _idleMemory = new();
 
     private NodeProcess(QuorumNode node, EtcdServer server, ILogger logger)
     {
@@ -71,6 +72,7 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _idleMemory.Dispose();
         await _server.DisposeAsync();
         await _node.DisposeAsync();
     }
