@@ -22,7 +22,7 @@ internal static class AttackBenchmark
     private const int MaxOpenCalls = 800;
     private const int ValueBytes = 1_500_000;
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan s_maxTransactions = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan s_maxTransactions = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
     private static readonly ByteString s_large = ByteString.CopyFromUtf8("large");
 

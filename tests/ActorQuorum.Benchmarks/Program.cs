@@ -19,11 +19,13 @@ const string Usage = """
       vote [ROUNDS]        constant election: startup, master killed, master leaving, idle cost (default 20 rounds)
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 3 rounds)
+      compare put|get CLIENTS ROUNDS ENDPOINTS...
+                           throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       attack [TXNS]        a node's memory and a well-behaved client's latency while other clients never read responses, open
                            silent connections, or send TXNS transactions with large responses (default 1000000)
-      all                  everything except singleton and attack
+      all                  everything except compare, singleton and attack
     """;
 
 switch (args)
@@ -57,6 +59,9 @@ switch (args)
     case ["etcd"]: await EtcdBenchmark.RunAsync(3); return 0;
     case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
     case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
+    case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
+        await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
+        return 0;
     case ["leases"]: await LeaseBenchmark.RunAsync(3); return 0;
     case ["leases", var rounds]: await LeaseBenchmark.RunAsync(Number(rounds)); return 0;
     case ["watches"]: await WatchBenchmark.RunAsync(3); return 0;

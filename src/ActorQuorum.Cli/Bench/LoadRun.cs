@@ -34,7 +34,7 @@ internal sealed class LoadRun
     {
         try
         {
-            if (_plan.ReadShare > 0) await FillAsync(cancellationToken);
+            if (_plan.ReadShare > 0 && !_plan.DoKeysExist) await FillAsync(cancellationToken);
             return await MeasureAsync(cancellationToken);
         }
         finally

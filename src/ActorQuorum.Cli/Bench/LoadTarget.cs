@@ -66,4 +66,7 @@ internal sealed record LoadPlan
     public required double ReadShare { get; init; }
 
     public required bool IsSerializable { get; init; }
+
+    /// <summary>Whether an earlier run has already written the keys to read.</summary>
+    public bool DoKeysExist { get; init; }
 }

@@ -1,0 +1,55 @@
+using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Cli.Bench;
+using ActorQuorum.Cli.Keys;
+
+namespace ActorQuorum.Benchmarks;
+
+/// <summary>
+/// Compares running clusters, such as two builds. The load moves between them every half second, so other work on the machine affects
+/// all of them equally.
+/// </summary>
+internal static class CompareBenchmark
+{
+    private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(15);
+
+    public static async Task RunAsync(string kind, int clients, int rounds, string[] clusters)
+    {
+        var plans = clusters.Select(endpoints => CreatePlan(kind, clients, endpoints)).ToArray();
+        foreach (var plan in plans) await MeasureAsync(plan with { Warmup = s_warmup });
+
+        var rates = plans.Select(_ => new List<double>()).ToArray();
+        for (var round = 0; round < rounds; round++)
+            foreach (var (index, plan) in round % 2 == 0 ? plans.Index() : plans.Index().Reverse())
+                rates[index].Add(await MeasureAsync(plan with { DoKeysExist = true }));
+
+        foreach (var (cluster, rate) in clusters.Zip(rates))
+        {
+            double[] ratios = [.. rate.Zip(rates[0], (own, first) => own / first)];
+            Report.Line(
+                $"{kind}, {clients} clients, {cluster}: {Report.Median(rate):0}/s, ratio {Report.Median(ratios):0.00} ",
+                $"(quartiles {Report.Percentile(ratios, 0.25):0.00} to {Report.Percentile(ratios, 0.75):0.00})");
+        }
+    }
+
+    private static LoadPlan CreatePlan(string kind, int clients, string endpoints) => new()
+    {
+        Kind = kind,
+        Endpoints = endpoints.Split(','),
+        Keyspace = Keyspace.Default,
+        Clients = clients,
+        Connections = Math.Min(clients, 16),
+        Warmup = TimeSpan.FromMilliseconds(100),
+        Duration = TimeSpan.FromMilliseconds(400),
+        ValueBytes = 100,
+        Keys = 10_000,
+        ReadShare = kind == "get" ? 1 : 0,
+        IsSerializable = false,
+    };
+
+    private static async Task<double> MeasureAsync(LoadPlan plan)
+    {
+        var result = await new LoadRun(plan, new(TextWriter.Null, isShown: false)).RunAsync(default);
+        if (result.Counts.Errors > 0) Report.Line($"{plan.Endpoints[0]}: {result.Counts.Errors} errors");
+        return result.Counts.GetAllLatencies().Count / result.Elapsed.TotalSeconds;
+    }
+}
