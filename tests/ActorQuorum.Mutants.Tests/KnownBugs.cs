@@ -4,22 +4,21 @@ using Xunit.Abstractions;
 namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>
-/// The simulator must find all these bugs. If it misses one, the simulator needs to be improved. Each area has its own class, so that the
-/// areas run
-/// in parallel.
+/// The simulator must find all these bugs. If it misses one, the simulator needs to be improved.
+/// Each area has its own class so that the areas run in parallel.
 /// </summary>
 public abstract class KnownBugs(ITestOutputHelper output)
 {
-    private const int BudgetSeeds = 200;
+    private const int MaxSeeds = 200;
     private const int MaxMessageLength = 400;
 
-    private protected static TheoryData<string> NamesOf(ImmutableArray<Mutant> bugs) => [.. bugs.Select(bug => bug.Name)];
+    private protected static TheoryData<string> GetNames(ImmutableArray<Mutant> bugs) => [.. bugs.Select(bug => bug.Name)];
 
-    private protected void Find(ImmutableArray<Mutant> bugs, string name)
+    private protected void AssertDetected(ImmutableArray<Mutant> bugs, string name)
     {
         var cluster = new MutatedCluster(bugs.Single(bug => bug.Name == name));
-        var finding = cluster.FindBug(BudgetSeeds);
-        finding.ShouldNotBeNull($"{name}: seeds 1 to {BudgetSeeds} do not find this bug; no fault triggers it, or no invariant notices it");
+        var finding = cluster.FindBug(MaxSeeds);
+        finding.ShouldNotBeNull($"{name}: seeds 1 to {MaxSeeds} missed this bug; no fault triggers it, or no invariant detects it");
         var message = finding.Message.Length <= MaxMessageLength ? finding.Message : finding.Message[..MaxMessageLength];
         output.WriteLine($"{name}: seed {finding.Seed}, {finding.Guarantee}\n{message}");
     }

@@ -12,23 +12,29 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        OfLeases("new leader keeps the old deadlines", new Edit(Node, "        _leases.Restart(context.Now);\n", "")),
-        OfLeases("keep-alive answered before the leadership is confirmed", new Edit(
-            Requests, " || (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;\n",
-            ") return;\n        if (request.Kind == RequestKind.Lease)\n        {\n            AnswerLease(request);\n            return;\n        }\n"))
+        Bug("new leader keeps the old deadlines", new Edit(Node, "_leases.Restart(context.Now);", "")),
+        Bug("keep-alive answered before the leadership is confirmed",
+            new Edit(Requests,
+                "|| (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;",
+                ") return; if (request.Kind == RequestKind.Lease) { AnswerLease(request); return; }"))
             with { Faults = ["Partition", "Pause"] },
-        OfLeases("lease renewed after its end was proposed", new Edit(
-            Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),
-        OfLeases("leases in a snapshot unknown to the leader", new Edit(Store, "        if (_areLeasesReplaced)\n", "        if (_leaseChanges is null)\n"))
+        Bug("lease renewed after its expiry was proposed",
+            new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),
+        Bug("leader does not track leases restored from a snapshot",
+            new Edit(Store, "if (_areLeasesReplaced)", "if (_leaseChanges is null)"))
             with { Snapshots = true, Faults = ["Crash"] },
-        OfLeases("lease expires without its keys", new Edit(Store, "Delete(expired.SelectMany(lease => lease.Keys), keys, default, left)", "Delete([], 0, default, left)")),
+        Bug("keys not deleted when their lease expires",
+            new Edit(Store,
+                "Delete(expired.SelectMany(lease => lease.Keys), keys, default, remaining)",
+                "Delete([], 0, default, remaining)")),
     ];
 
-    public static TheoryData<string> Names => NamesOf(All);
+    public static TheoryData<string> Names => GetNames(All);
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => Find(All, bug);
+    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
 
-    private static Mutant OfLeases(string name, params ImmutableArray<Edit> edits) => new(name, edits) { Nodes = 3, Leases = true };
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
+        new(name, edits) { Nodes = 3, Leases = true };
 }

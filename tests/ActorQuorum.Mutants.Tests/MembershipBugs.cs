@@ -13,47 +13,71 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        OfChanges("two configurations in force, only the new majority asked",
-            new Edit(Membership, "IsMajority(Voters, holds) && (!IsJoint || IsMajority(Outgoing, holds));", "IsMajority(Voters, holds);"),
-            new Edit(Membership, "return IsJoint ? Math.Min(index, MajorityOf(Outgoing, reached)) : index;", "return index;")),
-        OfChanges("leader elected by the new majority alone while two configurations are in force", new Edit(
-            Elections, "private bool HasWon() => _memberships.Latest.IsQuorum(", "private bool HasWon() => new Members.Membership(_memberships.Latest.Voters).IsQuorum(")),
-        OfChanges("leader elected by the old majority alone while two configurations are in force", new Edit(
-            Elections, "private bool HasWon() => _memberships.Latest.IsQuorum(",
-            "private bool HasWon() => new Members.Membership(_memberships.Latest.IsJoint ? _memberships.Latest.Outgoing : _memberships.Latest.Voters).IsQuorum(")),
-        OfChanges("voters changed without two configurations in force", new Edit(
-            Plan, "member with { IsOutgoing = member.IsVoter, IsVoter = willVote(member),", "!willVote(member) && member.IsVoter ? null : member with { IsVoter = willVote(member),")),
-        OfChanges("learner counts", new Edit(
-            Membership, "members.Where(member => member.IsVoter).Select", "members.Where(member => member.IsVoter || !member.IsOutgoing).Select")),
-        OfChanges("members changed before an entry of the term is committed", new Edit(
-            Changes, "private bool HasCommittedInTerm => _log.TermAt(CommitIndex) == Term;", "private static bool HasCommittedInTerm => true;")),
-        OfChanges("second change while one is under way", new Edit(
-            Changes, "private bool IsSettled => _memberships.LatestIndex <= CommitIndex && !_memberships.Latest.IsJoint;", "private static bool IsSettled => true;"),
+        Bug("joint consensus requires only the new majority",
+            new Edit(Membership,
+                "IsMajority(Voters, predicate) && (!IsJoint || IsMajority(Outgoing, predicate));",
+                "IsMajority(Voters, predicate);"),
+            new Edit(Membership, "return IsJoint ? Math.Min(index, GetMajorityIndex(Outgoing, getIndex)) : index;", "return index;")),
+        Bug("new majority alone elects a leader during joint consensus",
+            new Edit(Elections,
+                "private bool HasWon() => _memberships.Latest.IsQuorum(",
+                "private bool HasWon() => new Members.Membership(_memberships.Latest.Voters).IsQuorum(")),
+        Bug("old majority alone elects a leader during joint consensus",
+            new Edit(Elections,
+                "private bool HasWon() => _memberships.Latest.IsQuorum(",
+                "private bool HasWon() => "
+                + "new Members.Membership(_memberships.Latest.IsJoint ? _memberships.Latest.Outgoing "
+                + ": _memberships.Latest.Voters).IsQuorum(")),
+        Bug("voters changed without joint consensus",
+            new Edit(Plan,
+                "member with { IsOutgoing = member.IsVoter, IsVoter = willVote(member),",
+                "!willVote(member) && member.IsVoter ? null : member with { IsVoter = willVote(member),")),
+        Bug("learner counts toward the quorum",
+            new Edit(Membership,
+                "members.Where(member => member.IsVoter).Select",
+                "members.Where(member => member.IsVoter || !member.IsOutgoing).Select")),
+        Bug("membership changed before the leader commits an entry in its term",
+            new Edit(Changes,
+                "private bool HasCommittedInTerm => _log.TermAt(CommitIndex) == Term;",
+                "private static bool HasCommittedInTerm => true;")),
+        Bug("second change starts while the first is in progress",
+            new Edit(Changes,
+                "private bool IsSettled => _memberships.LatestIndex <= CommitIndex && !_memberships.Latest.IsJoint;",
+                "private static bool IsSettled => true;"),
             new Edit(Changes, "if (!IsSettled || _changeRequest is not null)", "if (!IsSettled)"),
-            new Edit(Changes, "if (Role != Role.Leader || _memberships.LatestIndex > CommitIndex || !HasCommittedInTerm) return;", "if (Role != Role.Leader || !HasCommittedInTerm) return;")),
-        OfChanges("configuration not rolled back with its entry", new Edit(
-            "src/ActorQuorum.Core/Raft/RaftCore.Replication.cs", "        _memberships.TruncatedFrom(index);\n", "")),
-        OfChanges("removed leader counts itself", new Edit(
-            "src/ActorQuorum.Core/Raft/RaftCore.Commitment.cs", "_memberships.Latest.QuorumOf(MatchIndexOf)",
-            "(_memberships.Latest.IsVoter(Self) ? _memberships.Latest : _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).QuorumOf(MatchIndexOf)"))
+            new Edit(Changes,
+                "if (Role != Role.Leader || _memberships.LatestIndex > CommitIndex || !HasCommittedInTerm) return;",
+                "if (Role != Role.Leader || !HasCommittedInTerm) return;")),
+        Bug("configuration not rolled back with its entry",
+            new Edit("src/ActorQuorum.Core/Raft/RaftCore.Replication.cs", "_memberships.TruncatedFrom(index);", "")),
+        Bug("removed leader counts itself",
+            new Edit("src/ActorQuorum.Core/Raft/RaftCore.Commitment.cs",
+                "_memberships.Latest.GetQuorumIndex(GetMatchIndex)",
+                "(_memberships.Latest.IsVoter(Self) ? _memberships.Latest "
+                + ": _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"))
 
-            // A leader detaches itself only if nobody takes over, and then its own disk must be the faster one.
+            // A leader removes itself only if no other node takes over. The bug also requires the leader's disk to be the faster one.
             with { Faults = ["Loss", "SlowDisk", "HandOver"] },
-        OfChanges("pending promotion never given up", new Edit(Promotion, "if (_now - since < member.Timeout) continue;", "continue;")),
-        OfChanges("newcomer promoted before it has caught up", new Edit(
-            Promotion, "if (member.IsPending && member.Session == session && !IsCaughtUp(member.Id))", "if (member.Incarnation == ulong.MaxValue)")),
-        OfChanges("leader elected between the two entries does not finish the change", new Edit(
-            Changes, "        if (latest.IsJoint)\n        {", "        if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term)\n        {")),
-        OfChanges("snapshot's configuration forgotten", new Edit(
-            "src/ActorQuorum.Core/Raft/Members/MembershipHistory.cs", "metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership", "_configurations[0].Membership"))
+        Bug("pending promotion never times out", new Edit(Promotion, "if (_now - since < member.Timeout) continue;", "continue;")),
+        Bug("new member promoted before it has caught up",
+            new Edit(Promotion,
+                "if (member.IsPending && member.Session == session && !IsCaughtUp(member.Id))",
+                "if (member.Incarnation == ulong.MaxValue)")),
+        Bug("leader elected during joint consensus does not finish the change",
+            new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term) {")),
+        Bug("snapshot's configuration ignored",
+            new Edit("src/ActorQuorum.Core/Raft/Members/MembershipHistory.cs",
+                "metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership",
+                "_configurations[0].Membership"))
             with { Snapshots = true, Faults = ["Crash", "Partition"] },
     ];
 
-    public static TheoryData<string> Names => NamesOf(All);
+    public static TheoryData<string> Names => GetNames(All);
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => Find(All, bug);
+    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
 
-    private static Mutant OfChanges(string name, params ImmutableArray<Edit> edits) => new(name, edits) { Nodes = 3, Changes = true };
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
+        new(name, edits) { Nodes = 3, Changes = true };
 }

@@ -1,46 +1,52 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Mutants.Tests;
 
-/// <summary>A change of a source file.</summary>
+/// <summary>A text replacement in a source file.</summary>
 /// <param name="File">The path in the repository.</param>
-/// <param name="Original">The original text. The file must contain it exactly once.</param>
+/// <param name="Original">The original text. The file must contain it exactly once, ignoring whitespace between tokens.</param>
 /// <param name="Replacement">The new text.</param>
-internal sealed record Edit(string File, string Original, string Replacement)
+internal sealed partial record Edit(string File, string Original, string Replacement)
 {
-    /// <summary>Returns the text with this change. Throws if the original text does not occur exactly once.</summary>
+    /// <summary>Returns the edited text. Throws if the original text does not occur exactly once.</summary>
     public string ApplyTo(string text)
     {
-        var original = Original.ReplaceLineEndings("\n");
-        var places = text.Split(original).Length - 1;
-        places.ShouldBe(1, $"{File} contains this text {places} times instead of once; update the edit:\n{original}");
-        return text.Replace(original, Replacement, StringComparison.Ordinal);
+        var tokens = Token().Matches(Original)
+            .Select(token => token.Groups["word"].Success ? $@"\b{token.Value}\b" : Regex.Escape(token.Value));
+        var matches = Regex.Matches(text, string.Join(@"\s*", tokens));
+        matches.Count.ShouldBe(1, $"{File} contains this text {matches.Count} times instead of once; update the edit:\n{Original}");
+        var match = matches[0];
+        return text.Remove(match.Index, match.Length).Insert(match.Index, Replacement);
     }
+
+    [GeneratedRegex(@"(?<word>\w+)|\S")]
+    private static partial Regex Token();
 }
 
-/// <summary>A known bug, and the changes that cause it. All of them are in one project.</summary>
+/// <summary>A known bug and the edits that introduce it. All edits must be in the same project.</summary>
 internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
 {
     public int Nodes { get; init; } = 5;
 
-    /// <summary>Whether it is a bug of the constant election.</summary>
-    public bool IsOfVoting { get; init; }
+    /// <summary>Whether to simulate the constant election instead of Raft.</summary>
+    public bool UsesConstantElection { get; init; }
 
-    /// <summary>Whether members are added and removed in the runs.</summary>
+    /// <summary>Whether members are added and removed during the simulation.</summary>
     public bool Changes { get; init; }
 
-    /// <summary>Whether nodes take snapshots in the runs.</summary>
+    /// <summary>Whether nodes take snapshots during the simulation.</summary>
     public bool Snapshots { get; init; }
 
-    /// <summary>Whether clients use leases in the runs.</summary>
+    /// <summary>Whether clients use leases during the simulation.</summary>
     public bool Leases { get; init; }
 
     public bool Compacts { get; init; }
 
-    /// <summary>The names of the faults in the runs. Empty for all.</summary>
+    /// <summary>The names of the faults to inject. If empty, all faults are enabled.</summary>
     public ImmutableArray<string> Faults { get; init; } = [];
 
-    /// <summary>The duration of the faults in virtual seconds.</summary>
+    /// <summary>How long faults are injected, in virtual seconds.</summary>
     public double Seconds { get; init; } = 30;
 
     public string Project => string.Join('/', Edits[0].File.Split('/').Take(2));

@@ -12,20 +12,25 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("a watch waits for a change that was already compared", new Edit(Hub, "            else if (_compared >= watch.Next) return false;\n", "")),
-        Bug("a woken watch goes back to revisions that it has read", new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
-        Bug("a watch from a future revision begins at once", new Edit(
-            Hub, "from > 0 ? from :", "from > 0 ? Math.Min(from, _source.History.Revision + 1) :")),
-        Bug("an installed snapshot does not reach the watches", new Edit(Store, "        Watches.Follow(index.History, _compacted);\n", "")),
-        Bug("a snapshot loses the change of the compacted revision", new Edit(Restore, "if (revision >= _compacted && ", "if (revision > _compacted && ")),
-        Bug("a watch skips what was compacted", new Edit(Watch, "if (history.Oldest > start)", "if (history.Oldest > long.MaxValue - 1)"))
+        Bug("watch waits for a revision that was already matched",
+            new Edit(Hub, "else if (_matchedRevision >= watch.Next) return false;", "")),
+        Bug("watch rereads old revisions after waking up",
+            new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
+        Bug("watch from a future revision starts immediately",
+            new Edit(Hub, "from > 0 ? from :", "from > 0 ? Math.Min(from, _source.History.Revision + 1) :")),
+        Bug("watches not notified of an installed snapshot", new Edit(Store, "Watches.ReplaceSource(index.History, _compacted);", "")),
+        Bug("snapshot loses the change at the compacted revision",
+            new Edit(Restore, "if (revision >= _compacted &&", "if (revision > _compacted &&")),
+        Bug("watch silently skips compacted revisions",
+            new Edit(Watch, "if (history.Oldest > start)", "if (history.Oldest > long.MaxValue - 1)"))
     ];
 
-    public static TheoryData<string> Names => NamesOf(All);
+    public static TheoryData<string> Names => GetNames(All);
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => Find(All, bug);
+    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
 
-    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) => new(name, edits) { Nodes = 3, Snapshots = true, Compacts = true, Seconds = 15 };
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
+        new(name, edits) { Nodes = 3, Snapshots = true, Compacts = true, Seconds = 15 };
 }

@@ -4,23 +4,23 @@ using System.Runtime.Loader;
 namespace ActorQuorum.Mutants.Tests.Compilation;
 
 /// <summary>
-/// Loads the assemblies of this repository again, one of them with a bug. It is never unloaded, because the runtime sometimes crashes when
-/// such
-/// contexts are unloaded while others are in use.
+/// Loads a separate copy of this repository's assemblies, one of which contains a bug. The context is never unloaded, because
+/// unloading one context while others are in use sometimes crashes the runtime.
 /// </summary>
-internal sealed class MutantLoadContext(string mutatedName, byte[] mutated) : AssemblyLoadContext(isCollectible: false)
+internal sealed class MutantLoadContext(string mutatedName, byte[] mutatedImage) : AssemblyLoadContext(isCollectible: false)
 {
-    public static bool IsOurs(string assembly) => assembly == "ActorQuorum" || assembly.StartsWith("ActorQuorum.", StringComparison.Ordinal);
+    public static bool IsRepositoryAssembly(string assembly) =>
+        assembly == "ActorQuorum" || assembly.StartsWith("ActorQuorum.", StringComparison.Ordinal);
 
     protected override Assembly? Load(AssemblyName assemblyName)
     {
         if (assemblyName.Name == mutatedName)
         {
-            using var bytes = new MemoryStream(mutated);
+            using var bytes = new MemoryStream(mutatedImage);
             return LoadFromStream(bytes);
         }
 
-        if (!IsOurs(assemblyName.Name!)) return null;
+        if (!IsRepositoryAssembly(assemblyName.Name!)) return null;
         return LoadFromAssemblyPath(Path.Combine(AppContext.BaseDirectory, $"{assemblyName.Name}.dll"));
     }
 }
