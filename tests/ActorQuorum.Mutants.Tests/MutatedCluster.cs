@@ -36,9 +36,11 @@ internal sealed class MutatedCluster
 
     private Finding? RunSeed(ulong seed)
     {
+        // Outside the try block, so that an outdated option or fault name is not mistaken for a detected bug.
+        var options = CreateOptions(seed);
         try
         {
-            Execute(seed);
+            Execute(options);
             return null;
         }
         catch (Exception exception)
@@ -60,7 +62,7 @@ internal sealed class MutatedCluster
             .Invoke(null, [faults])!;
     }
 
-    private object Execute(ulong seed)
+    private object CreateOptions(ulong seed)
     {
         var options = Activator.CreateInstance(_optionsType)!;
         _optionsType.GetProperty("Seed")!.SetValue(options, seed);
@@ -75,6 +77,11 @@ internal sealed class MutatedCluster
             _optionsType.GetProperty("Leases")!.SetValue(options, _mutant.Leases);
         }
 
+        return options;
+    }
+
+    private object Execute(object options)
+    {
         var run = Activator.CreateInstance(_runType, options)!;
         try
         {
