@@ -3,7 +3,7 @@ using System.Numerics;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// Counts latencies in buckets that are accurate to one percent. Only one thread may record. Other threads may read concurrently, but
+/// Counts latencies in buckets that are accurate to 1.6 percent. Only one thread may record. Other threads may read concurrently, but
 /// can see slightly stale values.
 /// </summary>
 internal sealed class LatencyHistogram

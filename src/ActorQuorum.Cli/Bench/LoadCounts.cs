@@ -37,10 +37,7 @@ internal sealed class LoadCounts
     public void RecordFailure(string reason, long count)
     {
         Interlocked.Add(ref _errors, count);
-        lock (_gate)
-        {
-            if (_reasons.Count < MaxReasons || _reasons.ContainsKey(reason)) _reasons[reason] = _reasons.GetValueOrDefault(reason) + count;
-        }
+        AddReason(reason, count);
     }
 
     public void Add(LoadCounts other)
@@ -48,6 +45,15 @@ internal sealed class LoadCounts
         for (var kind = 0; kind < _latencies.Length; kind++) _latencies[kind].Add(other._latencies[kind]);
         NotFound += other.NotFound;
         Unanswered += other.Unanswered;
-        foreach (var (reason, count) in other.Reasons) RecordFailure(reason, count);
+        Interlocked.Add(ref _errors, other.Errors);
+        foreach (var (reason, count) in other.Reasons) AddReason(reason, count);
+    }
+
+    private void AddReason(string reason, long count)
+    {
+        lock (_gate)
+        {
+            if (_reasons.Count < MaxReasons || _reasons.ContainsKey(reason)) _reasons[reason] = _reasons.GetValueOrDefault(reason) + count;
+        }
     }
 }

@@ -41,7 +41,8 @@ internal static class BenchCommand
     private static readonly OutputOption Output = new(OutputFormat.Table);
     private static readonly Option<string[]> Endpoints = new("--endpoints")
     {
-        Description = $"The nodes' client addresses. All of them are used [default: {string.Join(',', EndpointList.Default)}].",
+        Description = "The nodes' client addresses. All of them are used "
+            + $"[default: ${string.Join(" or $", EndpointList.Variables)}, else {string.Join(',', EndpointList.Default)}].",
         HelpName = "HOST:PORT,...",
         CustomParser = EndpointList.Parse,
     };
@@ -111,7 +112,7 @@ internal static class BenchCommand
     }
 
     private static string[] GetEndpoints(ParseResult parsed) =>
-        parsed.GetValue(Endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.Default;
+        parsed.GetValue(Endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.FromEnvironment();
 
     private static LoadPlan CreatePlan(ParseResult parsed)
     {

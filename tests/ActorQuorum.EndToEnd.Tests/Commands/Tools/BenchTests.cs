@@ -35,6 +35,14 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
+    public async Task Bench_reads_its_endpoints_from_the_environment()
+    {
+        var result = await CliProcess.RunAsync(CliProcess.StartProgram(
+            "env", "AQ_ENDPOINTS=here", "dotnet", CliProcess.Library, "bench", "put", "--seconds", "0.1", "--warmup", "0"));
+        result.Errors.ShouldContain("AQ_ENDPOINTS: 'here' is not host:port");
+    }
+
+    [Fact]
     public async Task A_stopped_endpoint_is_reported_and_replaced_by_the_next()
     {
         using var json = await BenchAsync("127.0.0.1:1," + _cluster.Endpoints, "put");
