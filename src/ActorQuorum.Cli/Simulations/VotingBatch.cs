@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Voting;
 namespace ActorQuorum.Cli.Simulations;
 
 /// <summary>Runs many seeds of the constant election, one per core at a time, until one fails. Then prints the totals.</summary>
-internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange seeds)
+internal sealed class VotingBatch(VotingSimulationOptions template, string faults, SeedRange seeds)
 {
     private readonly Lock _gate = new();
     private readonly VotingCoverage _coverage = new();
@@ -24,6 +24,11 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
         PrintFailure(failed);
         return ExitCode.Failed;
     }
+
+    public string GetReplayCommand(ulong seed) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"aq simulate --protocol constant --seed {seed} --nodes {template.Nodes} "
+        + $"--duration {template.Duration.TotalSeconds} --faults {faults}");
 
     private void RunOne(ulong seed)
     {
@@ -87,9 +92,6 @@ internal sealed class VotingBatch(VotingSimulationOptions template, SeedRange se
             Console.WriteLine(run.Describe());
         }
 
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"replay: aq simulate --protocol constant --seed {failed.Seed} --nodes {template.Nodes} "
-            + $"--duration {template.Duration.TotalSeconds}"));
+        Console.WriteLine($"replay: {GetReplayCommand(failed.Seed)}");
     }
 }

@@ -68,7 +68,7 @@ internal static class SimulateCommand
                     Duration = duration.GetValue(parsed),
                     Faults = FaultNames.ParseVoting(parsed.GetValue(faults)!),
                 };
-                return RunVotingAsync(voting, range, parsed.GetValue(trace), cancellationToken);
+                return RunVotingAsync(voting, parsed.GetValue(faults)!, range, parsed.GetValue(trace), cancellationToken);
             }
 
             var settings = new RunSettings(
@@ -118,10 +118,10 @@ internal static class SimulateCommand
     }
 
     private static async Task<int> RunVotingAsync(
-        VotingSimulationOptions template, SeedRange range, string? trace, CancellationToken cancellationToken)
+        VotingSimulationOptions template, string faults, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
-        return await new VotingBatch(template with { Trace = file }, range).RunAsync(cancellationToken);
+        return await new VotingBatch(template with { Trace = file }, faults, range).RunAsync(cancellationToken);
     }
 
     private static StreamWriter? OpenTrace(string? path, SeedRange range)

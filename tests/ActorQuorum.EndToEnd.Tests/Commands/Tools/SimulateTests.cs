@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Simulations;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
@@ -16,6 +17,11 @@ public sealed class SimulateTests
         Hash(first).ShouldStartWith("trace hash ");
         Hash(second).ShouldBe(Hash(first));
     }
+
+    [Fact]
+    public void The_replay_command_of_a_constant_election_includes_the_faults() =>
+        new VotingBatch(new() { Seed = 1, Nodes = 3, Duration = TimeSpan.FromSeconds(2) }, "crash", new(1, 9)).GetReplayCommand(7)
+            .ShouldBe("aq simulate --protocol constant --seed 7 --nodes 3 --duration 2 --faults crash");
 
     [Fact]
     public async Task A_run_with_many_seeds_prints_a_summary()
