@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.KeyValues.Etcd;
 using Grpc.Core;
@@ -10,28 +9,42 @@ internal sealed partial class EtcdClient
 {
     private static readonly TimeSpan RoundPause = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The clock for the timeout of <see cref="FollowAsync"/>.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>Makes a call that the server answers later, for example when a lock is free. The call must be safe to retry.</summary>
     public Task<T> WaitAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
         CallWithFailoverAsync(endpoint => endpoint.CallAsync(start, cancellationToken), static () => false, cancellationToken);
 
     /// <summary>Handles each message of a stream. If a node fails, the stream restarts on another node.</summary>
-    /// <exception cref="CommandFailedException">No node has sent a message within this client's timeout.</exception>
+    /// <exception cref="CommandFailedException">The stream could not be restarted within this client's timeout.</exception>
     public Task FollowAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Action<T> handle, CancellationToken cancellationToken)
     {
-        var failingSince = Stopwatch.GetTimestamp();
+        var failingSince = Time.GetTimestamp();
         return CallWithFailoverAsync(
             async endpoint =>
             {
-                await endpoint.StreamAsync(start, message =>
+                var (startedAt, hasMessage) = (Time.GetTimestamp(), false);
+                try
                 {
-                    handle(message);
-                    failingSince = Stopwatch.GetTimestamp();
-                    return ValueTask.CompletedTask;
-                }, cancellationToken);
-                return true;
+                    await endpoint.StreamAsync(start, message =>
+                    {
+                        handle(message);
+                        hasMessage = true;
+                        return ValueTask.CompletedTask;
+                    }, cancellationToken);
+                    return true;
+                }
+                catch (CallFailedException e)
+                {
+                    // A working stream can be silent. But a node without a leader also holds a call before it rejects it.
+                    var wasOpen = e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken);
+                    if (hasMessage || (wasOpen && Time.GetElapsedTime(startedAt) > timeout)) failingSince = Time.GetTimestamp();
+                    throw;
+                }
             },
-            () => Stopwatch.GetElapsedTime(failingSince) > timeout,
+            () => Time.GetElapsedTime(failingSince) > timeout,
             cancellationToken);
     }
 

@@ -1,0 +1,31 @@
+using ActorQuorum.Cli;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Tests.Common;
+using Grpc.Core;
+
+namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
+
+public sealed class FollowTests
+{
+    [Theory]
+    [InlineData("etcdserver: server stopped", 100, 3)]
+    [InlineData("etcdserver: server stopped", 40, 2)]
+    [InlineData("etcdserver: no leader", 100, 1)]
+    public async Task Only_the_time_without_a_working_stream_counts_towards_the_timeout(string error, int quietSeconds, int expected)
+    {
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        await cluster.StartAsync();
+        var time = new ManualTime();
+        using var etcd = new EtcdClient([cluster.Endpoints], TimeSpan.FromSeconds(60)) { Time = time };
+        var attempts = 0;
+        await Should.ThrowAsync<CommandFailedException>(() => etcd.FollowAsync<string>(
+            (_, _) =>
+            {
+                time.Advance(TimeSpan.FromSeconds(++attempts == 1 ? quietSeconds : 40));
+                throw new RpcException(new(StatusCode.Unavailable, error));
+            },
+            _ => { }, CancellationToken.None));
+        attempts.ShouldBe(expected);
+    }
+}
