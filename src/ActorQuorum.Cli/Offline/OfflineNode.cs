@@ -23,11 +23,11 @@ internal sealed class OfflineNode
     /// <summary>Returns an incarnation for a data directory. It is greater than all earlier ones.</summary>
     public static ulong NewIncarnation() => QuorumNode.NewIncarnation(TimeProvider.System);
 
-    public void AddTo(Command command)
+    public void AddTo(Command command, bool needsConfirmation = true)
     {
         command.Add(_config);
         command.Add(_name);
-        command.Add(_yes);
+        if (needsConfirmation) command.Add(_yes);
     }
 
     public NodeOptions LoadOptions(ParseResult parsed) => NodeOptionsReader.Load(parsed.GetRequiredValue(_config), parsed.GetValue(_name));

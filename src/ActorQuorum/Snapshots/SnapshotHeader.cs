@@ -57,7 +57,9 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
         if (file.Read(0, start) < start.Length || !start.StartsWith(Magic))
             throw new SnapshotDamagedException(path, 0, "it is not a snapshot");
         int size = BinaryPrimitives.ReadInt32LittleEndian(start[12..]);
-        if (size < FixedBytes + CrcBytes || size > MaxBytes || size > file.Length)
+        if (size < FixedBytes + CrcBytes || size > MaxBytes)
+            throw new SnapshotDamagedException(path, 12, $"its header has an invalid length of {size} bytes");
+        if (size > file.Length)
             throw new SnapshotDamagedException(
                 path, 12, $"its header has a length of {size} bytes, but the file has only {file.Length} bytes");
         bytes = new byte[size];

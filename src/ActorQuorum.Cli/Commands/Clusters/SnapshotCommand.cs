@@ -94,7 +94,7 @@ internal static class SnapshotCommand
         {
             file, directory,
         };
-        node.AddTo(command);
+        node.AddTo(command, needsConfirmation: false);
         command.SetAction(parsed =>
         {
             var options = node.LoadOptions(parsed);

@@ -1,4 +1,6 @@
+using ActorQuorum.Cli.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
@@ -50,6 +52,24 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public async Task Restore_has_no_confirmation_option() =>
+        (await CliProcess.RunAsync("snapshot", "restore", "--help")).Output.ShouldNotContain("--yes");
+
+    [Fact]
+    public async Task A_snapshot_can_be_saved_during_a_corruption_alarm()
+    {
+        await using var cluster = new RealCluster(1, Settings);
+        await cluster.StartAsync();
+        using var etcd = new EtcdClient([cluster.Endpoints], TimeSpan.FromMinutes(1));
+        var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt };
+        await etcd.CallAsync((node, options) => node.Maintenance.AlarmAsync(alarm, options), isWrite: true);
+        (await CliProcess.RunAsync("put", "k", "v", "--endpoints", cluster.Endpoints)).Errors.ShouldContain("corrupt");
+
+        var saved = await CliProcess.RunAsync("snapshot", "save", Path.Combine(cluster.Folder, "a.snap"), "--endpoints", cluster.Endpoints);
+        saved.ExitCode.ShouldBe(0, saved.ToString());
+    }
+
+    [Fact]
     public async Task A_damaged_backup_is_refused_without_changes()
     {
         await using var cluster = new RealCluster(1, Settings);
@@ -69,11 +89,11 @@ public sealed class SnapshotTests
         Directory.Exists(target).ShouldBeFalse();
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Etcdctl_saves_a_snapshot_of_a_running_node()
     {
-        const string Etcdctl = "/usr/bin/etcdctl";
-        if (!File.Exists(Etcdctl)) return;
+        var etcdctl = CliProcess.Find("etcdctl");
+        Skip.If(etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
         await using var cluster = new RealCluster(1, Settings);
         await cluster.StartAsync();
         var node = cluster.Nodes[0];
@@ -81,7 +101,7 @@ public sealed class SnapshotTests
         var file = Path.Combine(cluster.Folder, "etcdctl.snap");
 
         var saved = await CliProcess.RunAsync(
-            CliProcess.StartProgram(Etcdctl, "--endpoints", node.ClientAddress, "snapshot", "save", file));
+            CliProcess.StartProgram(etcdctl!, "--endpoints", node.ClientAddress, "snapshot", "save", file));
         saved.ExitCode.ShouldBe(0, saved.ToString());
         (await CliProcess.RunAsync("snapshot", "status", file)).Output.ShouldContain("keys      1");
     }

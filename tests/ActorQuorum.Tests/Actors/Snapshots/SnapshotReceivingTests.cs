@@ -29,6 +29,14 @@ public sealed class SnapshotReceivingTests
     }
 
     [Fact]
+    public void An_invalid_header_length_is_not_reported_as_a_short_file()
+    {
+        byte[] bytes = [.. "AQSNAP\r\n"u8, .. new byte[2000]];
+        _rig.Ask(Second, Offer(bytes.Length));
+        _rig.Ask(Second, Chunk(Transfer, 0, bytes)).Detail!.ShouldContain("its header has an invalid length of 0 bytes");
+    }
+
+    [Fact]
     public void A_partly_received_snapshot_needs_room_only_for_the_rest()
     {
         _rig.Disk.CapacityBytes = 5000;
