@@ -34,6 +34,7 @@ internal sealed class Endpoint : IDisposable
     {
         _names = names ?? TlsSettingNames.Default;
         Address = address;
+        Login = login;
         _tls = tls ?? (EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(_names) : null);
         var sockets = new SocketsHttpHandler
         {
@@ -57,6 +58,8 @@ internal sealed class Endpoint : IDisposable
     }
 
     public string Address { get; }
+
+    public Login? Login { get; }
 
     /// <summary>When the node last failed to answer; 0 if it has answered since.</summary>
     public long FailedAt
@@ -85,6 +88,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            Login?.ResetIfRejected(e.Status.Detail);
             throw TranslateException(e);
         }
     }
@@ -101,6 +105,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            Login?.ResetIfRejected(e.Status.Detail);
             throw TranslateException(e);
         }
     }
@@ -119,6 +124,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            Login?.ResetIfRejected(e.Status.Detail);
             throw TranslateException(e);
         }
     }

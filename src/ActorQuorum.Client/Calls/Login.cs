@@ -1,3 +1,4 @@
+using ActorQuorum.Auth;
 using ActorQuorum.KeyValues.Etcd;
 using Grpc.Core;
 
@@ -34,6 +35,15 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
         _issued = new(token, time.GetTimestamp());
         return token;
+    }
+
+    /// <summary>Discards the cached login if the error rejects it, so that the next call logs in again. Returns whether it did.</summary>
+    public bool ResetIfRejected(string error)
+    {
+        var isRejected = error == AuthRefusal.BadToken.Error || error == AuthRefusal.OldCredentials.Error
+            || error == AuthRefusal.NoUser.Error;
+        if (isRejected) _issued = null;
+        return isRejected;
     }
 
     private sealed record IssuedToken(string? Text, long Timestamp);

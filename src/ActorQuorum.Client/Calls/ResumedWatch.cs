@@ -32,7 +32,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
             WatchResponse? response;
             string reason;
             var isStarted = false;
-            while (((response, reason) = await NextAsync(call, isStarted ? null : request, cancellationToken)
+            while (((response, reason) = await NextAsync(endpoint, call, isStarted ? null : request, cancellationToken)
                 .ConfigureAwait(false)).response is not null)
             {
                 (isStarted, sinceLost) = (true, null);
@@ -52,7 +52,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 
     /// <summary>Returns the next response, or the reason why the stream ended.</summary>
     private static async Task<(WatchResponse? Response, string Reason)> NextAsync(
-        AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchCreateRequest? create, CancellationToken cancellationToken)
+        Endpoint endpoint, AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchCreateRequest? create,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -65,8 +66,18 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            if (e is RpcException error) ThrowIfPermanent(endpoint, error);
             return (null, e is RpcException { Status: { Detail.Length: > 0 } status } ? status.Detail : e.Message);
         }
+    }
+
+    /// <summary>Throws if a retry cannot succeed, for example because the password is wrong.</summary>
+    private static void ThrowIfPermanent(Endpoint endpoint, RpcException error)
+    {
+        if (endpoint.Login?.ResetIfRejected(error.Status.Detail) == true) return;
+        if (error.StatusCode is StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated
+            && endpoint.TranslateException(error) is { Failure: CallFailure.Refused } refusal)
+            throw refusal;
     }
 
     /// <summary>
@@ -76,8 +87,12 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     private static long GetNextRevision(WatchResponse response) =>
         1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
 
-    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response) =>
-        response.CompactRevision > 0
-            ? new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision)
-            : new CallFailedException(CallFailure.Refused, response.CancelReason.Split(" desc = ")[^1]) { Address = endpoint.Address };
+    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response)
+    {
+        if (response.CompactRevision > 0)
+            return new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision);
+        var reason = response.CancelReason.Split(" desc = ")[^1];
+        endpoint.Login?.ResetIfRejected(reason);
+        return new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
+    }
 }

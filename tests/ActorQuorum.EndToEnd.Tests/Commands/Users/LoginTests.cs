@@ -1,5 +1,9 @@
+using ActorQuorum.Cli;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.KeyValues.Etcd;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Users;
@@ -23,6 +27,45 @@ public sealed class LoginTests
         }
 
         tokens.ShouldBe(["1", "1", "1", "1", "2", "2"]);
+    }
+
+    [Fact]
+    public async Task A_client_logs_in_again_after_a_rejection()
+    {
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        await cluster.StartAsync();
+        using var etcd = Connect(cluster, "secret");
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("a") };
+        await etcd.PutAsync(put);
+        await EnableAuthAsync(etcd);
+
+        await Should.ThrowAsync<CommandFailedException>(() => etcd.PutAsync(put));
+        await etcd.PutAsync(put);
+    }
+
+    [Fact]
+    public async Task A_watch_with_a_wrong_password_fails()
+    {
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        await cluster.StartAsync();
+        using (var root = Connect(cluster, "secret")) await EnableAuthAsync(root);
+        using var etcd = Connect(cluster, "wrong");
+        await using var watch = etcd.WatchAsync(new() { Key = ByteString.CopyFromUtf8("a") }, TimeSpan.FromSeconds(10), default)
+            .GetAsyncEnumerator();
+
+        var error = await Should.ThrowAsync<CallFailedException>(() => watch.MoveNextAsync().AsTask());
+        error.Failure.ShouldBe(CallFailure.Refused);
+        error.Message.ShouldContain("authentication failed");
+    }
+
+    private static EtcdClient Connect(RealCluster cluster, string password) =>
+        new([cluster.Endpoints], TimeSpan.FromMinutes(1), new Login("root", password, new Clock()));
+
+    private static async Task EnableAuthAsync(EtcdClient etcd)
+    {
+        await etcd.CallAsync((node, call) => node.Auth.UserAddAsync(new() { Name = "root", Password = "secret" }, call), isWrite: true);
+        await etcd.CallAsync((node, call) => node.Auth.UserGrantRoleAsync(new() { User = "root", Role = "root" }, call), isWrite: true);
+        await etcd.CallAsync((node, call) => node.Auth.AuthEnableAsync(new(), call), isWrite: true);
     }
 
     private sealed class Node : CallInvoker
