@@ -28,6 +28,22 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
+    public async Task A_message_to_a_node_that_never_started_is_not_drawn()
+    {
+        const string Recording = """
+            {"end":1000000,"marks":[],"slices":[{"at":0,"events":[
+            {"at":5,"is":"send","id":1,"from":"n1","to":"n2","due":900000,"message":{"kind":"TimeoutNow"}},
+            {"at":6,"is":"send","id":2,"from":"n1","to":"n3","due":900000,"message":{"kind":"TimeoutNow"}}],
+            "state":{"nodes":[{"name":"n1","term":0,"start":0,"terms":[]},{"name":"n2","term":0,"start":0,"terms":[]}],"cuts":[]}}]}
+            """;
+        await using var server = await ReplayServer.StartAsync(CancellationToken.None);
+        var page = await browser.OpenAsync(server.Address + Run + "&at=0.1", page =>
+            page.RouteAsync(
+                "**/simulator/run?*", route => route.FulfillAsync(new() { ContentType = "application/json", Body = Recording })));
+        await page.Locator(".stage .message").WaitForAsync();
+    }
+
+    [SkippableFact]
     public async Task A_node_plays_the_lessons_and_shows_the_command_for_running_a_seed()
     {
         await using var cluster = await WebCluster.StartAsync(1);

@@ -52,7 +52,8 @@ export function createStage(onResize) {
     for (const [index, name] of names.entries())
       circles.children[index].setAttribute('transform', `translate(${places.get(name).x} ${places.get(name).y})`);
     fill(cuts, oneWayCuts(state).map(cut => cutOf(cut, places, size.radius)));
-    fill(dots, messages.map(message => dotOf(message, places, size.radius, messages.length <= mostLabels)));
+    const visible = messages.filter(({from, to}) => from in state.nodes && to in state.nodes);
+    fill(dots, visible.map(message => dotOf(message, places, size.radius, visible.length <= mostLabels)));
     return isMoving;
   }
 
