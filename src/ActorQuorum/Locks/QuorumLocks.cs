@@ -139,7 +139,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             if (!session.TryAdd(key)) continue;
             if (await JoinAsync(session, bytes, key, cancellationToken).ConfigureAwait(false) is not { } joined) continue;
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
-            var result = joined.IsFirst ? WaitResult.Acquired : remaining == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
+            var result = joined.IsFirst ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
                 ? await WaitAsync(session, joined, remaining, cancellationToken).ConfigureAwait(false)
                 : WaitResult.TimedOut;
             if (result == WaitResult.Acquired && session.Lease.IsValid)

@@ -40,6 +40,16 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         held.Lost.IsCancellationRequested.ShouldBeFalse();
     }
 
+    /// <summary>The remaining time is then -1 ms, which equals <see cref="Timeout.InfiniteTimeSpan"/>.</summary>
+    [Fact]
+    public async Task A_wait_that_is_exceeded_by_one_millisecond_times_out()
+    {
+        await using var locks = new QuorumLocks(_leader.Store, s_longLease);
+        await using var others = new QuorumLocks(_leader.Store, new() { Time = new OneMillisecondClock() });
+        await using var held = await locks.AcquireAsync("a").InTime();
+        (await others.TryAcquireAsync("a").InTime()).ShouldBeNull();
+    }
+
     [Fact]
     public async Task Waiters_acquire_a_lock_in_FIFO_order()
     {
@@ -248,4 +258,14 @@ public sealed class QuorumLocksTests : IAsyncLifetime
 
     private async Task<long> CountAsync(string prefix) =>
         (await _cluster["n1"].Store.RangeAsync(StoreRange.StartingWith(prefix), limit: 1).InTime()).Count;
+
+    /// <summary>Advances by one millisecond after the first reading, and then stops.</summary>
+    private sealed class OneMillisecondClock : TimeProvider
+    {
+        private long _now;
+
+        public override long TimestampFrequency => 1000;
+
+        public override long GetTimestamp() => Interlocked.Exchange(ref _now, 1);
+    }
 }
