@@ -73,6 +73,7 @@ internal sealed partial class NodeActor
         view.ApplyConfiguration(configuration);
         _membership = configuration.Latest;
         if (_membership.Members.IsEmpty) return;
+        _pending.MemberCount = _membership.Members.Length;
         var peersToKeep = new SortedSet<MemberId>();
         foreach (var member in configuration.Latest.Members.Concat(configuration.Departing))
         {

@@ -28,6 +28,13 @@ public sealed class NodeActorTests
     }
 
     [Fact]
+    public void The_limit_of_pending_requests_grows_with_the_cluster()
+    {
+        _node.Follow(new Membership([new Voter(NodeRig.Self, 1), new Voter(NodeRig.Other, 1)]));
+        _node.Pending.MaxRequests.ShouldBe(2 * NodeRig.MaxPending);
+    }
+
+    [Fact]
     public void Abandoned_requests_leave_nothing_behind()
     {
         for (var i = 0; i < 100; i++) _node.Tell(new RequestCancelled(_node.Ask().Request));

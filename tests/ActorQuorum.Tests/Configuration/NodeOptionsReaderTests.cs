@@ -225,6 +225,9 @@ public sealed class NodeOptionsReaderTests : IDisposable
         "limits.frame-size is invalid: limits.frame-size (2097152 bytes) must be at least limits.request-size (1572864) and "
         + "limits.append-size (1048576) together, because a frame can contain a full AppendEntries and one more command.")]
     [InlineData(
+        "limits.pending-size = 1MiB",
+        "limits.pending-size is invalid: limits.pending-size (1048576 bytes) must be at least limits.request-size (1572864).")]
+    [InlineData(
         "limits.append-size = 7MiB",
         "limits.append-size is invalid: limits.frame-size (8388608 bytes) must be at least limits.request-size (1572864) and "
         + "limits.append-size (7340032) together, because a frame can contain a full AppendEntries and one more command.")]

@@ -7,8 +7,8 @@ namespace ActorQuorum.Actors.Requests;
 /// <summary>
 /// A node's unanswered requests. Each completes exactly once: with a result, with an error or by cancellation.
 /// </summary>
-/// <param name="maxRequests">The maximum number of requests: the sum of the limits of this node and all nodes that forward to it.</param>
-/// <param name="maxBytes">The maximum total size of the requests.</param>
+/// <param name="maxRequests">The maximum number of requests per member.</param>
+/// <param name="maxBytes">The maximum total size of the requests per member.</param>
 /// <param name="seed">Determines the first request id of this process.</param>
 internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong seed)
 {
@@ -22,7 +22,10 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
     private long _lastId = (long)(seed >> UnusedIdBits);
     private long _sizeBytes;
 
-    public long MaxRequests => maxRequests;
+    /// <summary>Multiplies the limits, because every member can forward its requests to this node.</summary>
+    public int MemberCount { get; set; } = 1;
+
+    public long MaxRequests => maxRequests * MemberCount;
 
     public int Count => _byId.Count;
 
@@ -30,7 +33,7 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
     /// Whether the limit is reached. This can happen even though each member limits its own requests: when clients cancel, their
     /// member admits new requests while the old ones are still pending on the leader.
     /// </summary>
-    public bool IsFull => _byId.Count >= maxRequests || _sizeBytes >= maxBytes;
+    public bool IsFull => _byId.Count >= MaxRequests || _sizeBytes >= maxBytes * MemberCount;
 
     public int WaitingCount => _waiting.Count;
 

@@ -109,11 +109,8 @@ internal sealed class NodeActors
         context.Clock = environment.Start("clock", () => new ClockActor(context));
     }
 
-    private static PendingRequests CreatePendingRequests(NodeSetup setup)
-    {
-        var (limits, members) = (setup.Limits, setup.Members.Count);
-        return new((long)limits.PendingRequests * members, limits.PendingSizeBytes * members, setup.Seed);
-    }
+    private static PendingRequests CreatePendingRequests(NodeSetup setup) =>
+        new(setup.Limits.PendingRequests, setup.Limits.PendingSizeBytes, setup.Seed) { MemberCount = setup.Members.Count };
 
     private static ProcessorAvailability CreateAvailability(NodeSetup setup, NodeView view) => new(
         setup.Machine.Processors, setup.Election.Timeout, (to, number) => setup.Peers.Send(to, new ProcessorsRequest(number)),

@@ -98,6 +98,14 @@ internal static class SettingsReader
             TurnMessages = section.Count("turn", 1, 100_000),
             PeerQueue = section.Count("peer-queue", 16, 1_000_000),
         };
+        if (limits.PendingSizeBytes < limits.RequestSizeBytes)
+        {
+            throw section.Error(
+                "pending-size",
+                $"is invalid: limits.pending-size ({limits.PendingSizeBytes} bytes) must be at least limits.request-size "
+                + $"({limits.RequestSizeBytes}).");
+        }
+
         if (limits.FrameSizeBytes >= limits.RequestSizeBytes + limits.AppendSizeBytes) return limits;
         string[] keys = ["frame-size", "request-size", "append-size"];
         throw section.Error(
