@@ -76,8 +76,8 @@ internal static class AnnouncementCodec
     {
         // Every protocol version sets these two fields.
         { ProtocolVersion: 0 } or { ClusterId: 0 } => AnnouncementVerdict.Malformed,
-        _ when announcement.ProtocolVersion != PeerGate.ProtocolVersion => AnnouncementVerdict.OtherVersion,
         _ when announcement.ClusterId != clusterId => AnnouncementVerdict.OtherCluster,
+        _ when announcement.ProtocolVersion != PeerGate.ProtocolVersion => AnnouncementVerdict.OtherVersion,
         _ when announcement.Id == self.Value => AnnouncementVerdict.Own,
         _ => AnnouncementVerdict.Taken,
     };

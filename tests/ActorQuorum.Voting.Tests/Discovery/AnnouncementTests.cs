@@ -74,6 +74,8 @@ public sealed class AnnouncementTests
         var other = ToWire(Member("node"));
         other.ProtocolVersion++;
         Verdict(other.ToByteArray()).ShouldBe(AnnouncementVerdict.OtherVersion);
+        other.ClusterId++;
+        Verdict(other.ToByteArray()).ShouldBe(AnnouncementVerdict.OtherCluster);
     }
 
     [Fact]
