@@ -45,10 +45,7 @@ internal static class DumpFields
         ("heard", string.Create(CultureInfo.InvariantCulture, $"{follower.SinceHeardMs} ms ago")),
     ];
 
-    private static string DescribeConnection(Peer peer) =>
-        peer.Connected
-            ? string.Create(CultureInfo.InvariantCulture, $"{peer.QueuedMessages} queued, {Show.Size(peer.QueuedBytes)}")
-            : "not connected";
+    private static string DescribeConnection(Peer peer) => peer.Connected ? "connected" : "not connected";
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 

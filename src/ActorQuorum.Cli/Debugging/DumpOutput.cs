@@ -134,8 +134,6 @@ internal static class DumpOutput
         {
             json.WriteString("name", peer.Name);
             json.WriteBoolean("connected", peer.Connected);
-            json.WriteNumber("queued_messages", peer.QueuedMessages);
-            json.WriteNumber("queued_bytes", peer.QueuedBytes);
         });
         json.WritePropertyName("queues");
         json.WriteObjects(dump.Queues, queue =>

@@ -38,5 +38,5 @@ internal sealed class SimulatedPeers(
         if (_peers.Remove(member)) network.Disconnect(self, member);
     }
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member), 0, 0);
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member));
 }

@@ -21,5 +21,5 @@ internal sealed class SimulatedVotingPeers(MemberId self, VotingNetwork network)
 
     public void Disconnect(MemberId member) => _known.Remove(member);
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _known.Contains(member), 0, 0);
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _known.Contains(member));
 }

@@ -35,7 +35,7 @@ internal sealed record FollowerProgress(
     MemberId Id, long MatchIndex, long NextIndex, bool IsProbing, bool CanVote, int InFlight, TimeSpan SinceHeard);
 
 /// <summary>The outgoing connection to another member.</summary>
-internal sealed record PeerConnection(MemberId Id, bool IsConnected, int QueuedMessages, long QueuedBytes);
+internal sealed record PeerConnection(MemberId Id, bool IsConnected);
 
 /// <summary>The length of a queue. The limit is null if the queue has no limit of its own.</summary>
 internal sealed record QueueLength(string Name, long Length, long? Limit);

@@ -113,9 +113,6 @@ internal sealed class NodeInstruments : IDisposable
         Gauges(
             "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
             () => MeasurePeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
-        Gauges(
-            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to a member.",
-            () => MeasurePeers(tally, peer => _actors().GetConnectionStatus(peer.Id).QueuedMessages));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
 

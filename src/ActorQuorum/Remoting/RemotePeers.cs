@@ -94,9 +94,7 @@ internal sealed partial class RemotePeers : IPeers
         }
     }
 
-    /// <inheritdoc/>
-    /// <remarks>Akka.Remote does not report the lengths of its queues.</remarks>
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true, 0, 0);
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
 
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)

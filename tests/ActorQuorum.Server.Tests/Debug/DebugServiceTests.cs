@@ -29,7 +29,7 @@ public sealed class DebugServiceTests
                     Id = 0xB2, Name = "n2", MatchIndex = 4, NextIndex = 6, Probing = true, Proven = true, UnderWay = 2, SinceHeardMs = 15,
                 },
             },
-            Peers = { new Peer { Id = 0xB2, Name = "n2", Connected = true, QueuedMessages = 3, QueuedBytes = 99 } },
+            Peers = { new Peer { Id = 0xB2, Name = "n2", Connected = true } },
             Queues = { new Queue { Name = "mailbox node", Length = 5 }, new Queue { Name = "requests pending", Length = 6, Limit = 7 } },
         });
     }
@@ -95,7 +95,7 @@ public sealed class DebugServiceTests
                 LastTerm = 6,
                 DurableIndex = 9,
                 Followers = [new(Follower, 4, 6, IsProbing: true, CanVote: true, 2, TimeSpan.FromMilliseconds(15))],
-                Peers = [new(new MemberId(0xB2), IsConnected: true, 3, 99)],
+                Peers = [new(new MemberId(0xB2), IsConnected: true)],
                 Queues = [new("mailbox node", 5, null), new("requests pending", 6, 7)],
             });
     }

@@ -43,5 +43,5 @@ internal sealed class RecordedPeers : IPeers
     {
     }
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, IsUp, 0, 0);
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, IsUp);
 }

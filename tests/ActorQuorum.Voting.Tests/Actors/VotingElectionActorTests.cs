@@ -85,6 +85,6 @@ public sealed class VotingElectionActorTests
 
         public void Disconnect(MemberId member) => test._actions.Add($"disconnect {member}");
 
-        public PeerConnection GetConnectionStatus(MemberId member) => new(member, true, 0, 0);
+        public PeerConnection GetConnectionStatus(MemberId member) => new(member, true);
     }
 }
