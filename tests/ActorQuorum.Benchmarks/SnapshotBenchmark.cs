@@ -105,8 +105,9 @@ internal static class SnapshotBenchmark
         for (var number = 0; !stop.IsCancellationRequested; await timer.WaitForNextTickAsync(default))
         {
             for (var i = 0; i < PutsPerSecond / 100; i++) inFlight.Add(TimeAsync(node, number++ % 1000));
-            foreach (var done in inFlight.Where(put => put.IsCompleted)) seconds.Add(await done);
-            inFlight.RemoveAll(put => put.IsCompleted);
+            var completed = inFlight.Where(put => put.IsCompleted).ToHashSet();
+            seconds.AddRange(await Task.WhenAll(completed));
+            inFlight.RemoveAll(completed.Contains);
         }
 
         seconds.AddRange(await Task.WhenAll(inFlight));

@@ -46,6 +46,7 @@ public sealed class TraceTests
     [InlineData("durability")]
     [InlineData("read-index")]
     [InlineData("leadership-transfer")]
+    [InlineData("founding")]
     [InlineData("identity")]
     [InlineData("shell")]
     [InlineData("single-step-bug")]

@@ -33,7 +33,7 @@ public sealed class PasswordQueueTests
     {
         using var queue = new PasswordQueue();
         using var release = new ManualResetEventSlim();
-        var busy = Enumerable.Range(0, Environment.ProcessorCount)
+        var busy = Enumerable.Range(0, PasswordQueue.Limit - 1)
             .Select(_ => queue.RunAsync(() => release.Wait(Timeout.Infinite), CancellationToken.None))
             .ToList();
         for (var i = 0; i < PasswordQueue.Limit * 2; i++)

@@ -6,22 +6,22 @@ namespace ActorQuorum.Tests.Configuration;
 /// <summary>Runs the test files of HOCON's reference implementation, if they are on this machine.</summary>
 public sealed class HoconEquivalenceTests
 {
+    private static readonly string? s_root = FindRoot();
+
     public static TheoryData<string> Folders()
     {
         var data = new TheoryData<string>();
-        var root = Path.Combine(Repository.Root, "..", "shared", "hocon");
-        if (Directory.Exists(root)) data.AddRange([.. Directory.GetDirectories(root).Select(d => Path.GetFileName(d)!).Order()]);
+        if (s_root is not null) data.AddRange([.. Directory.GetDirectories(s_root).Select(d => Path.GetFileName(d)!).Order()]);
         else data.Add("");
         return data;
     }
 
-    [Theory]
+    [SkippableTheory]
     [MemberData(nameof(Folders))]
     public void All_files_in_a_folder_parse_to_the_same_value(string folder)
     {
-        // The files are not part of this repository. Without them the test passes, because CI fails when tests are skipped.
-        if (folder.Length == 0) return;
-        var path = Path.Combine(Repository.Root, "..", "shared", "hocon", folder);
+        Skip.If(s_root is null, "The HOCON test files are not on this machine.");
+        var path = Path.Combine(s_root!, folder);
         var expected = File.ReadAllText(Path.Combine(path, "original.json"));
         var files = Directory.GetFiles(path);
         files.Length.ShouldBeGreaterThan(1);
@@ -30,5 +30,16 @@ public sealed class HoconEquivalenceTests
             var actual = HoconComparison.ToJson(HoconReader.ReadFile(file));
             JsonNode.DeepEquals(actual, JsonNode.Parse(expected)).ShouldBeTrue($"{file}: {actual?.ToJsonString()}");
         }
+    }
+
+    private static string? FindRoot()
+    {
+        for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)
+        {
+            var folder = Path.Combine(at.FullName, "shared", "hocon");
+            if (Directory.Exists(folder)) return folder;
+        }
+
+        return null;
     }
 }

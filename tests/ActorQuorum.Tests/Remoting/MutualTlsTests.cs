@@ -185,13 +185,14 @@ public sealed class MutualTlsTests : IDisposable
             TargetHost = "127.0.0.1",
             ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
         };
-        await Should.ThrowAsync<Exception>(async () =>
+        var error = await Record.ExceptionAsync(async () =>
         {
             await stream.AuthenticateAsClientAsync(options).InTime();
 
             // With TLS 1.3 the client learns from its first read that it was refused.
             if (await stream.ReadAsync(new byte[1]).AsTask().InTime() == 0) throw new AuthenticationException("closed");
         });
+        (error is AuthenticationException or IOException).ShouldBeTrue($"expected a refusal, but got: {error}");
     }
 
     private static async Task ShouldRejectPeerAsync(NodeSystems systems, ActorSystem caller, ActorSystem receiver)

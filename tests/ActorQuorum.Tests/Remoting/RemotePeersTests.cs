@@ -2,13 +2,12 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Tests.Hosting;
-using Akka.Actor;
 
 namespace ActorQuorum.Tests.Remoting;
 
 /// <summary>Two actor systems on loopback.</summary>
 [Trait("Row", "RN-8")]
-public sealed class RemotePeersTests : IAsyncDisposable
+public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly NodeSystems _systems = new();
 
@@ -218,15 +217,9 @@ public sealed class RemotePeersTests : IAsyncDisposable
         await Eventually.ShouldBeAsync(() => two.Messages.Count(m => m is Received) == 100, "all messages arrive");
     }
 
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
     public ValueTask DisposeAsync() => _systems.DisposeAsync();
-
-    /// <summary>Handles a message before Tell returns.</summary>
-    private sealed class CallingRef(IActorRefProvider provider, Action<object> receive) : MinimalActorRef
-    {
-        public override ActorPath Path => Provider.RootPath / "node";
-
-        public override IActorRefProvider Provider => provider;
-
-        protected override void TellInternal(object message, IActorRef sender) => receive(message);
-    }
 }

@@ -44,8 +44,10 @@ public sealed class ScriptRunTests : IDisposable
     public async Task The_path_of_a_script_is_not_interpreted_by_a_shell()
     {
         SkipWithoutShell();
-        var mark = _shell.GetPath("mark");
-        var script = RoleScript.Create("on-leader", _shell.Write("a; touch mark $(touch mark) 'b\"", "#!/bin/sh\necho \"ran $0\"\n"))!;
+
+        // A shell would create this file in the working directory, which the script inherits.
+        var mark = $"mark-{Guid.NewGuid():N}";
+        var script = RoleScript.Create("on-leader", _shell.Write($"a; touch {mark} $(touch {mark}) '\"'", "#!/bin/sh\necho \"ran $0\"\n"))!;
         await new ScriptRunner("n1", "shop", LongTimeout, TimeProvider.System, _log).RunAsync(script, LeaderRole());
         _log.Infos.ShouldContain(line => line.Contains("ran " + script.Path, StringComparison.Ordinal));
         File.Exists(mark).ShouldBeFalse();
