@@ -45,9 +45,10 @@ public sealed class QuorumSetup : Setup
         ?? throw new InvalidOperationException(
             $"The actor system '{system.Name}' uses a QuorumClient, but this feature needs a node in the same process.");
 
-    private static QuorumSetup GetSetup(ActorSystem system) => system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
-        ? setup
-        : throw new InvalidOperationException(
-            $"The actor system '{system.Name}' has no quorum: "
-            + "call WithQuorum() in AddAkka(...), or pass a QuorumSetup to ActorSystem.Create.");
+    private static QuorumSetup GetSetup(ActorSystem system) =>
+        system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
+            ? setup
+            : throw new InvalidOperationException(
+                $"The actor system '{system.Name}' has no quorum: "
+                + "call WithQuorum() in AddAkka(...), or pass a QuorumSetup to ActorSystem.Create.");
 }

@@ -33,7 +33,8 @@ internal static class ClientAddress
         try
         {
             var addresses = await Dns.GetHostAddressesAsync(host, cancellationToken);
-            return new IPEndPoint(addresses.FirstOrDefault(candidate => candidate.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0], port);
+            return new IPEndPoint(
+                addresses.FirstOrDefault(candidate => candidate.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0], port);
         }
         catch (SocketException cause)
         {

@@ -16,7 +16,8 @@ public sealed partial class ActorSimulation
 
     internal void TraceFault(string fault) => Core.Trace.Add(Now, TraceKind.Fault, fault);
 
-    internal void Forget(string system) => _suspendedMailboxes.RemoveAll(mailbox => AkkaInternals.FindPath(mailbox)?.Address.System == system);
+    internal void Forget(string system) =>
+        _suspendedMailboxes.RemoveAll(mailbox => AkkaInternals.FindPath(mailbox)?.Address.System == system);
 
     /// <summary>Returns whether a mailbox or timer may be scheduled. Only the simulation's thread may schedule work.</summary>
     internal bool Accepts(IRunnable? work)
@@ -40,7 +41,8 @@ public sealed partial class ActorSimulation
 
     internal void AfterStep(SimulatedProcess process)
     {
-        if (_currentMailbox is not null && AkkaInternals.IsWaiting(_currentMailbox) && !_suspendedMailboxes.Contains(_currentMailbox)) _suspendedMailboxes.Add(_currentMailbox);
+        if (_currentMailbox is not null && AkkaInternals.IsWaiting(_currentMailbox) && !_suspendedMailboxes.Contains(_currentMailbox))
+            _suspendedMailboxes.Add(_currentMailbox);
         _currentMailbox = null;
         if (process.Failure is { } cause)
             throw CreateFailure($"a timer or scheduled action in {process.System.Name} failed: {cause.Message}", cause);

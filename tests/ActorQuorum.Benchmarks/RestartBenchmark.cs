@@ -34,7 +34,8 @@ internal static class RestartBenchmark
         await FillAsync(options, entries);
         await MeasureAsync(options, entries, $"{entries} entries of 100 bytes");
         await FillAsync(options, EntriesAfterSnapshot, withSnapshot: true);
-        await MeasureAsync(options, EntriesAfterSnapshot, $"a snapshot of {Math.Min(entries, 100_000)} keys and {EntriesAfterSnapshot} entries");
+        await MeasureAsync(
+            options, EntriesAfterSnapshot, $"a snapshot of {Math.Min(entries, 100_000)} keys and {EntriesAfterSnapshot} entries");
     }
 
     private static async Task MeasureAsync(NodeOptions options, int entries, string what)

@@ -53,7 +53,8 @@ public sealed partial class LinkTests
     {
         var index = new Page(IndexPage);
         var listed = index.Links.Select(link => Resolve(index, link.Target).File).ToHashSet();
-        var pages = Page.All.Select(page => page.Name).Where(name => name.StartsWith("docs/", StringComparison.Ordinal) && name != IndexPage);
+        var pages = Page.All.Select(page => page.Name)
+            .Where(name => name.StartsWith("docs/", StringComparison.Ordinal) && name != IndexPage);
         pages.Where(name => !listed.Contains(name)).ShouldBeEmpty($"add them to {IndexPage}");
     }
 

@@ -17,7 +17,8 @@ public sealed class FoundBugTests
     {
         var first = new Segment("n"u8.ToArray());
         var body = new ReadOnlySequence<byte>(first, 0, first.AddEmpty(), 0);
-        using var requests = new GatewayRequestReader(PipeReader.Create(body), WatchRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
+        using var requests =
+            new GatewayRequestReader(PipeReader.Create(body), WatchRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
 
         (await Should.ThrowAsync<RpcException>(() => requests.MoveNext(default))).StatusCode.ShouldBe(StatusCode.InvalidArgument);
     }

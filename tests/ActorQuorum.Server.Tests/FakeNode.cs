@@ -91,7 +91,8 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         LastConsistency = consistency;
-        return AnswerAsync(() => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
+        return AnswerAsync(
+            () => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
     }
 
     public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)

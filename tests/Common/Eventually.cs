@@ -7,7 +7,8 @@ internal static class Eventually
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    public static Task ShouldBeAsync(Func<bool> condition, string description) => ShouldBeAsync(() => Task.FromResult(condition()), description);
+    public static Task ShouldBeAsync(Func<bool> condition, string description) =>
+        ShouldBeAsync(() => Task.FromResult(condition()), description);
 
     public static async Task ShouldBeAsync(Func<Task<bool>> condition, string description)
     {

@@ -92,7 +92,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
             if (holder is null && previousHolder is null) return false;
             if (holder is not null && previousHolder is not null
-                && (holder.Id != previousHolder.Id || (holder.Remaining >= previousHolder.Remaining && ++renewals == RequiredRenewals))) return true;
+                && (holder.Id != previousHolder.Id || (holder.Remaining >= previousHolder.Remaining && ++renewals == RequiredRenewals)))
+                return true;
             previousHolder = holder;
         }
     }
@@ -111,7 +112,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             {
                 await Task.Delay(s_retryPause, CancellationToken.None).ConfigureAwait(false);
             }
-            catch (Exception error) when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            catch (Exception error)
+                when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {
                 throw new LeaseTimeoutException(
                     $"the quorum did not answer within {timeout.TotalSeconds} s, "

@@ -66,7 +66,8 @@ internal sealed class SingletonProxy : UntypedActor
         {
             var (oldest, sender) = _buffer.Dequeue();
             Context.System.DeadLetters.Tell(new DeadLetter(oldest, sender, Self));
-            _log.Warning("No singleton is running and the buffer of {0} messages is full. Dropping the oldest message", MaxBufferedMessages);
+            _log.Warning(
+                "No singleton is running and the buffer of {0} messages is full. Dropping the oldest message", MaxBufferedMessages);
         }
 
         _buffer.Enqueue((message, Sender));

@@ -225,7 +225,8 @@ internal sealed partial class LoadConnection
         if (status != 0)
         {
             _hasFailed = true;
-            Counts.RecordFailure($"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
+            Counts.RecordFailure(
+                $"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
         }
         else if (caller.Kind == LoadKind.Get && caller.Received < _target.ValueBytes)
         {

@@ -47,7 +47,8 @@ internal static class LoadReport
             table.AddRow(
             [
                 name, Show.Count(latencies.Count), Show.Count((long)Rate(latencies, result)),
-                .. Percentiles.Select(percentile => FormatTime(latencies.Percentile(percentile.Share))), FormatTime(latencies.MaxMicroseconds),
+                .. Percentiles.Select(percentile => FormatTime(latencies.Percentile(percentile.Share))),
+                FormatTime(latencies.MaxMicroseconds),
                 FormatTime((long)latencies.MeanMicroseconds),
             ]);
         }

@@ -51,7 +51,8 @@ internal sealed class LoadRun
         var filling = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
         var (before, since) = (0, Stopwatch.GetTimestamp());
-        while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling && !cancellationToken.IsCancellationRequested)
+        while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling
+            && !cancellationToken.IsCancellationRequested)
         {
             _progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
             if (load.Acknowledged > before) (before, since) = (load.Acknowledged, Stopwatch.GetTimestamp());
@@ -96,7 +97,8 @@ internal sealed class LoadRun
         while (Stopwatch.GetElapsedTime(began) is var elapsed && elapsed < duration && !cancellationToken.IsCancellationRequested)
         {
             var left = duration - elapsed;
-            await Task.Delay(left < RedrawInterval ? left : RedrawInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(left < RedrawInterval ? left : RedrawInterval, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (phase.Length > 0) _progress.ShowMessage(phase);
             else _progress.Show(Stopwatch.GetElapsedTime(began), Total(), OpenConnections);
         }

@@ -36,7 +36,8 @@ internal sealed class CertificateFolder : IDisposable
         if (File.Exists(Paths.Authority))
         {
             _authority = new(
-                CertificateFile.ReadWithPrivateKey(Paths.Authority, Paths.GetKeyPath(CertificatePaths.AuthorityName), password: null).TargetCertificate);
+                CertificateFile.ReadWithPrivateKey(Paths.Authority, Paths.GetKeyPath(CertificatePaths.AuthorityName), password: null)
+                    .TargetCertificate);
         }
         else
         {

@@ -39,7 +39,8 @@ internal sealed partial class EtcdClient
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         new ResumedWatch(_group, timeout).ReadAsync(request, cancellationToken);
 
-    private async Task<T> CallWithFailoverAsync<T>(Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
+    private async Task<T> CallWithFailoverAsync<T>(
+        Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
     {
         while (true)
         {

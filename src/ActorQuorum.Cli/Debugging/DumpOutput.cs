@@ -40,7 +40,10 @@ internal static class DumpOutput
         var fields = answers.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
         foreach (var name in Names(fields))
             table.AddRow(
-                [Markup.Escape(name), .. fields.Select(nodeFields => Cell(name, nodeFields.FirstOrDefault(field => field.Name == name).Value ?? ""))]);
+            [
+                Markup.Escape(name),
+                .. fields.Select(nodeFields => Cell(name, nodeFields.FirstOrDefault(field => field.Name == name).Value ?? "")),
+            ]);
         return table;
     }
 

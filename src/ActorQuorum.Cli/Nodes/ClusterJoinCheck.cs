@@ -48,8 +48,8 @@ internal static class ClusterJoinCheck
                 ? options
                 : throw new CommandFailedException(
                     ExitCode.Failed,
-                    $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {previousJoin.ClusterId:x}, "
-                    + $"but {endpoint} belongs to {answer.Header.ClusterId:x}. "
+                    $"{options.Name} cannot join: its data directory {options.DataDirectory} "
+                    + $"belongs to cluster {previousJoin.ClusterId:x}, but {endpoint} belongs to {answer.Header.ClusterId:x}. "
                     + "Start it without --join, or give it its own data directory.");
         }
 

@@ -73,7 +73,8 @@ internal sealed class VotingProcess
     /// <summary>Waits for the node to stop. If a role script is still running, also waits until it exits or times out.</summary>
     private async Task WaitForStopAsync(Task stopTask, Task requestedAgain)
     {
-        if (await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout)) == stopTask || requestedAgain.IsCompleted || _node.ScriptsEnded.IsCompleted)
+        if (await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout)) == stopTask
+            || requestedAgain.IsCompleted || _node.ScriptsEnded.IsCompleted)
             return;
         _logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
         await Task.WhenAny(_node.ScriptsEnded, requestedAgain);

@@ -79,7 +79,9 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
     {
         switch (response.ResponseCase)
         {
-            case ResponseOp.ResponseOneofCase.ResponseRange: WriteObject("response_range", () => WriteFields(response.ResponseRange)); break;
+            case ResponseOp.ResponseOneofCase.ResponseRange:
+                WriteObject("response_range", () => WriteFields(response.ResponseRange));
+                break;
             case ResponseOp.ResponseOneofCase.ResponsePut: WriteObject("response_put", () => WriteFields(response.ResponsePut)); break;
             case ResponseOp.ResponseOneofCase.ResponseDeleteRange:
                 WriteObject("response_delete_range", () => WriteFields(response.ResponseDeleteRange));

@@ -23,7 +23,8 @@ internal static class PairTable
         {
             string[] cells =
             [
-                Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value), Number(pair.Version), Number(pair.CreateRevision), Number(pair.ModRevision),
+                Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value),
+                Number(pair.Version), Number(pair.CreateRevision), Number(pair.ModRevision),
                 .. hasLeases ? [pair.Lease.ToString("x", CultureInfo.InvariantCulture)] : Array.Empty<string>(),
             ];
             table.AddRow(cells);

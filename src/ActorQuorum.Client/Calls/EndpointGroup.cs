@@ -62,7 +62,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
 
             if (endpoint != recentlyUsed && !isLastPass
-                && await ProbeAsync(endpoint, Remaining(), useLongTimeout, cancellationToken).ConfigureAwait(false) is (var result, var reason)
+                && await ProbeAsync(endpoint, Remaining(), useLongTimeout, cancellationToken).ConfigureAwait(false)
+                    is (var result, var reason)
                 && result != ProbeResult.Ready)
             {
                 // A node without a leader holds a request until it finds one, so it is tried last.
@@ -169,7 +170,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         }
     }
 
-    private Task<StatusResponse> GetStatusAsync(Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
+    private Task<StatusResponse> GetStatusAsync(
+        Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
     {
         // Limit each probe, so that a hung endpoint does not use up the whole timeout.
         var (maxTimeout, share) = (hasLogin ? s_probeTimeoutWithLogin : s_probeTimeout, timeLeft / (endpoints.Count + 1));

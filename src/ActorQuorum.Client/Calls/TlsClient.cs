@@ -36,7 +36,9 @@ internal sealed class TlsClient
             authority is null
                 ? null
                 : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
-            certificate is null ? null : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password: null)),
+            certificate is null
+                ? null
+                : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password: null)),
             names);
     }
 

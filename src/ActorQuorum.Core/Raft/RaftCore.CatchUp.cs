@@ -26,7 +26,8 @@ internal sealed partial class RaftCore
     private bool IsNeededForQuorum(Progress follower) =>
         !_memberships.Latest.IsQuorum(id =>
             id == Self
-            || (FindProgress(id) is { } other && other != follower && CountsForQuorum(other) && IsReachable(other) && other.NextIndex > CommitIndex));
+            || (FindProgress(id) is { } other && other != follower
+                && CountsForQuorum(other) && IsReachable(other) && other.NextIndex > CommitIndex));
 
     /// <summary>Counts old entries against the rate limit, even if the limit did not apply to this follower.</summary>
     private void CountCatchUp(Progress follower, ReadOnlySpan<Entry> entries)

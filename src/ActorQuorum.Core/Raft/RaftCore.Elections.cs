@@ -64,7 +64,8 @@ internal sealed partial class RaftCore
             // A pre-vote is not binding, so neither the term nor the vote changes.
             Answer(
                 request,
-                CanVote && request.Term >= Term && !UsesOldIncarnation(request) && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
+                CanVote && request.Term >= Term && !UsesOldIncarnation(request)
+                    && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
             return;
         }
 

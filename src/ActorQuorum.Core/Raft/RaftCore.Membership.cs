@@ -68,7 +68,8 @@ internal sealed partial class RaftCore
         if (HasHealthyMajority(next)) return plan;
 
         // A new leader has not heard from most members yet.
-        if (_now - _leaderSince < _options.ElectionTimeout) return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
+        if (_now - _leaderSince < _options.ElectionTimeout)
+            return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
         if (WasRecentlyPaused) return new(null, MembershipRefusal.NotReady, "the leader was paused");
         return new(
             null, MembershipRefusal.NoMajority, "the leader cannot reach a majority of the new voters, so the change could never complete");
@@ -157,7 +158,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private void RefuseChanges()
     {
-        if (_deferredChange is { } request) RefuseChange(request, MembershipRefusal.NotLeader, "this member has handed over its leadership");
+        if (_deferredChange is { } request)
+            RefuseChange(request, MembershipRefusal.NotLeader, "this member has handed over its leadership");
         if (_changeRequest is { } requestId)
         {
             _effects.ChangesRefused.Add(

@@ -112,7 +112,8 @@ internal sealed partial class VotingCore
     /// took its name. This applies even if this node has claimed a higher epoch.
     /// </summary>
     private bool IsRemovedBy(RosterUpdate update) =>
-        update.ClaimState == ClaimState.Acting && update.Epoch.Formation == _epoch.Formation && update.Roster.Stamp.CompareTo(_roster.Stamp) > 0
+        update.ClaimState == ClaimState.Acting && update.Epoch.Formation == _epoch.Formation
+        && update.Roster.Stamp.CompareTo(_roster.Stamp) > 0
         && !update.Roster.Contains(Self.Id);
 
     /// <summary>Switches to the winner if two nodes claimed the same epoch and this node accepted the losing claim (Raft §5.2).</summary>

@@ -14,7 +14,8 @@ internal sealed partial class VotingCore
     private LeavingState? _leaving;
 
     /// <summary>The nodes that recently said goodbye and have not returned.</summary>
-    public IEnumerable<VotingMember> Dispatched => _departed.Values.Where(departure => !departure.HasReturned).Select(departure => departure.Member);
+    public IEnumerable<VotingMember> Dispatched =>
+        _departed.Values.Where(departure => !departure.HasReturned).Select(departure => departure.Member);
 
     private void BeginLeaving(VotingStopReason reason, string text)
     {

@@ -84,7 +84,8 @@ internal sealed partial class VotingCore
     {
         List<MemberId>? dropped = null;
         foreach (var former in _peers.Values)
-            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id) && HasRestarted(former))
+            if (!former.IsLive && former.WasLive && !_departed.ContainsKey(former.Id) && !_roster.Contains(former.Id)
+                && HasRestarted(former))
                 (dropped ??= []).Add(former.Id);
         foreach (var id in dropped ?? []) Forget(id);
     }

@@ -77,7 +77,8 @@ internal sealed partial class VotingCore
         foreach (var other in _peers.Values)
         {
             if (other != peer && other.Member.Name == peer.Member.Name && other.Last is { } last && !_departed.ContainsKey(other.Id)
-                && (other.IsLive || !peer.IsLive) && HasPriority(other.Member, last.Epoch, last.Stamp, peer.Member, peer.Last!)) return true;
+                && (other.IsLive || !peer.IsLive) && HasPriority(other.Member, last.Epoch, last.Stamp, peer.Member, peer.Last!))
+                return true;
         }
 
         return false;

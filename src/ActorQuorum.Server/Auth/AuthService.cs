@@ -123,7 +123,9 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             {
                 Kind = Kind.GrantPermission,
                 Role = request.Name,
-                Permission = request.Perm is { } permission ? ToStored(permission.Key, permission.RangeEnd, (int)permission.PermType) : null,
+                Permission = request.Perm is { } permission
+                    ? ToStored(permission.Key, permission.RangeEnd, (int)permission.PermType)
+                    : null,
             },
             context),
     };

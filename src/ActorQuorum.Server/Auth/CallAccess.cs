@@ -149,10 +149,12 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         if (isAdmin && rule == Rule.Data)
             throw PermissionDenied("this address serves only administrative calls and metrics. Use the client address");
         if (!isAdmin && rule is Rule.Administration or Rule.MemberChange)
-            throw PermissionDenied("this node serves administrative calls at another address: see server.admin-address in its configuration");
+            throw PermissionDenied(
+                "this node serves administrative calls at another address: see server.admin-address in its configuration");
     }
 
-    private static RpcException PermissionDenied(string reason) => new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
+    private static RpcException PermissionDenied(string reason) =>
+        new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
 
     /// <summary>If the node listens only on an external address, a local client connects from that same address.</summary>
     private static bool IsLocal(ConnectionInfo connection) =>

@@ -37,7 +37,8 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
         }
     }
 
-    private static TaskCompletionSource<ClusterOverview> CreateCompletionSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<ClusterOverview> CreateCompletionSource() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private (ClusterOverview? Latest, Task<ClusterOverview> Next) AddReader()
     {

@@ -14,7 +14,8 @@ internal sealed class PageFile
     private const string CacheControl = "no-cache";
 
     /// <summary>The page runs only its own scripts, and no other site can embed it.</summary>
-    private const string ContentSecurityPolicy = "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; object-src 'none'";
+    private const string ContentSecurityPolicy =
+        "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; object-src 'none'";
 
     private static readonly FrozenDictionary<string, string> s_types = new Dictionary<string, string>
     {

@@ -129,7 +129,8 @@ internal sealed class JsonGateway(
         var answers = new GatewayResponseWriter(context.Response, clients);
         try
         {
-            using var requests = new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget);
+            using var requests =
+                new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget);
             await method.CallAsync(requests, answers, call);
             return StatusCode.OK;
         }

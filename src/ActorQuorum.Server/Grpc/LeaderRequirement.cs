@@ -23,7 +23,8 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     /// <summary>Whether a stream was cancelled because there is no leader.</summary>
     public static bool IsLost(HttpContext stream) => stream.Features.Get<Supervision>() is { IsLeaderLost: true };
 
-    private static bool RequiresLeader(HttpRequest request) => request.Headers.ContainsKey(Header) || request.Headers.ContainsKey(GatewayHeader);
+    private static bool RequiresLeader(HttpRequest request) =>
+        request.Headers.ContainsKey(Header) || request.Headers.ContainsKey(GatewayHeader);
 
     private sealed class Supervision : IAsyncDisposable
     {

@@ -31,7 +31,8 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
         }
 
         return request.Headers.Origin is [{ } origin, ..] && !IsOwnOrigin(origin, request.Host)
-            ? PermissionDenied($"web pages from '{origin}' cannot use this node. To allow them, add their host name to server.allowed-hosts")
+            ? PermissionDenied(
+                $"web pages from '{origin}' cannot use this node. To allow them, add their host name to server.allowed-hosts")
             : null;
     }
 

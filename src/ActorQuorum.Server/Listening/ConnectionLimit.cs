@@ -26,7 +26,8 @@ internal static class ConnectionLimit
         return connections;
     }
 
-    public static int Calculate(int configured, int maxOpenFiles) => Math.Min(configured, Math.Max(maxOpenFiles / 4, maxOpenFiles - Math.Max(MinReserve, maxOpenFiles / 4)));
+    public static int Calculate(int configured, int maxOpenFiles) =>
+        Math.Min(configured, Math.Max(maxOpenFiles / 4, maxOpenFiles - Math.Max(MinReserve, maxOpenFiles / 4)));
 
     /// <summary>Reads the soft limit. Null if there is none.</summary>
     public static int? ReadOpenFiles(IEnumerable<string> limits)

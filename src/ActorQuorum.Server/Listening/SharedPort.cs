@@ -15,7 +15,8 @@ namespace ActorQuorum.Server.Listening;
 /// connection is closed.
 /// </remarks>
 internal sealed class SharedPort(
-    IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnectionLog refusalLog, int maxConnections, TimeSpan firstLineTimeout, TimeProvider time)
+    IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnectionLog refusalLog, int maxConnections,
+    TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
     // The client and admin listeners each hold a slot while they wait. The third slot lets a new connection replace a silent one.

@@ -24,7 +24,8 @@ internal sealed class WatchOutput : IDisposable
 
     /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
     public WatchOutput(
-        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time, CancellationToken cancellationToken)
+        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time,
+        CancellationToken cancellationToken)
     {
         answers.WriteOptions = new(WriteFlags.BufferHint);
         (_answers, _body, _memory, _time, _cancellationToken) = (answers, body, memory, time, cancellationToken);

@@ -58,7 +58,8 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         });
     }
 
-    private object? Serialize(object message, string description) => TryConvert(() => SerializesMessages ? SerializedMessage.Serialize(message) : message, description);
+    private object? Serialize(object message, string description) =>
+        TryConvert(() => SerializesMessages ? SerializedMessage.Serialize(message) : message, description);
 
     private object? Deserialize(object message, string description) =>
         TryConvert(() => message is SerializedMessage serialized ? serialized.Deserialize() : message, description);

@@ -122,6 +122,7 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
 
     private void RecordIfHeld()
     {
-        if (_isHeld && Cluster.Now < _validUntil) Cluster.Invariants.Locks.RecordHeld(Lock, $"client {number}", _candidate!.CreateRevision, _validUntil);
+        if (_isHeld && Cluster.Now < _validUntil)
+            Cluster.Invariants.Locks.RecordHeld(Lock, $"client {number}", _candidate!.CreateRevision, _validUntil);
     }
 }

@@ -48,7 +48,8 @@ public sealed partial class SimulatedNode
         List<SimulatedNode> soloCluster = [];
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
-        var invariants = new InvariantSet(_simulation, soloCluster, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
+        var invariants = new InvariantSet(
+            _simulation, soloCluster, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
         var soloNode = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
         {
             OriginalNode = this,

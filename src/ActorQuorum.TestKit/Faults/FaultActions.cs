@@ -36,11 +36,16 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.Partition: Split(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
             case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
-            case FaultKind.Duplication: BeginNetworkFault(() => cluster.Network.DuplicatedPerThousand = (int)random.Below(200), duration); break;
-            case FaultKind.Delay:
-                BeginNetworkFault(() => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
+            case FaultKind.Duplication:
+                BeginNetworkFault(() => cluster.Network.DuplicatedPerThousand = (int)random.Below(200), duration);
                 break;
-            case FaultKind.Reordering: BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration); break;
+            case FaultKind.Delay:
+                BeginNetworkFault(
+                    () => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
+                break;
+            case FaultKind.Reordering:
+                BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration);
+                break;
             case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
             case FaultKind.SlowDisk: SlowDown(node, duration); break;
             case FaultKind.FlushFailure: if (node.IsRunning) cluster.FailNextFlush(node); break;
@@ -112,7 +117,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     {
         cluster.Pause(node, duration);
         if (random.Below(2) == 0)
-            BeginNetworkFault(() => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxExtraIsolationMilliseconds)));
+            BeginNetworkFault(
+                () => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxExtraIsolationMilliseconds)));
     }
 
     /// <summary>Stops a node gracefully. If its disk is too slow, the scheduled restart interrupts the shutdown.</summary>

@@ -17,7 +17,8 @@ internal static class Majority
     public static string Describe(Membership membership) =>
         $"{Names(membership.Voters)}{(membership.IsJoint ? $" and of {Names(membership.Outgoing)}" : "")}";
 
-    private static bool IsReached(ImmutableArray<MemberId> voters, Func<MemberId, bool> predicate) => voters.Count(predicate) * 2 > voters.Length;
+    private static bool IsReached(ImmutableArray<MemberId> voters, Func<MemberId, bool> predicate) =>
+        voters.Count(predicate) * 2 > voters.Length;
 
     private static string Names(ImmutableArray<Voter> voters) => string.Join(' ', voters.Select(voter => voter.Id));
 }

@@ -54,7 +54,10 @@ internal sealed class RunRecorder
         if (known.Term != core.Term || known.Vote != core.Vote)
             Add(new { at = Now, @is = "vote", node = name, term = core.Term, vote = GetName(core.Vote) });
         if (effects.Configuration is { Latest: var latest })
-            Add(new { at = Now, @is = "members", node = name, voters = RecordedNode.GetVoterNames(latest, GetName), isJoint = latest.IsJoint });
+            Add(new
+            {
+                at = Now, @is = "members", node = name, voters = RecordedNode.GetVoterNames(latest, GetName), isJoint = latest.IsJoint,
+            });
         if (effects.Persist is { } persist) Add(name, persist);
         if (known.Commit != core.CommitIndex) Add(new { at = Now, @is = "commit", node = name, commit = core.CommitIndex });
         _known[name] = (core.Term, core.Vote, core.CommitIndex);

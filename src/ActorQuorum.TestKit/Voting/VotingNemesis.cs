@@ -172,7 +172,8 @@ internal sealed class VotingNemesis
     {
         foreach (var voter in _cluster.Voters)
         {
-            if (voter.IsRunning || _pendingRestarts.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name)) continue;
+            if (voter.IsRunning || _pendingRestarts.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name))
+                continue;
             _pendingRestarts.Add(voter.Number);
             var port = _random.Below(2) == 0 ? voter.Port : 8000 + (int)_random.Below(1000);
             After(_random.Between(s_round, s_maxFaultDuration), () => RestartIfPending(voter, port));

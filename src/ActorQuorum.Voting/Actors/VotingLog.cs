@@ -35,7 +35,8 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 break;
             case MemberReturned(var member, var connected):
                 logger.LogInformation(
-                    "{Node} has {Peer} ({Address}) back, {Connected} nodes connected now", self, member.Name, GetAddress(member), connected);
+                    "{Node} has {Peer} ({Address}) back, {Connected} nodes connected now",
+                    self, member.Name, GetAddress(member), connected);
                 break;
             case MemberLost lost:
                 logger.LogWarning(

@@ -27,7 +27,8 @@ internal sealed partial class NodeActor
     {
         var disk = view.DiskSpace;
         if (disk == DiskSpace.Enough && !IsMemoryLow && !HasSpaceAlarm) return null;
-        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload)) return null;
+        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload))
+            return null;
         return disk != DiskSpace.Enough
             ? "the leader's disk is nearly full; free some space, and writes continue automatically"
             : !IsMemoryLow ? "the alarm NOSPACE is active; free space on the disks of the affected members, or delete keys"

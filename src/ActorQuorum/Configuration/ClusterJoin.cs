@@ -24,7 +24,8 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         if (!members.Any(member => ClusterIdentity.BelongsToCluster(options.ClusterName, member)))
         {
             throw new InvalidOperationException(
-                $"cluster {clusterId:x} with the members {FormatNames(members)} does not have the configured name \"{options.ClusterName}\". "
+                $"cluster {clusterId:x} with the members {FormatNames(members)} "
+                + $"does not have the configured name \"{options.ClusterName}\". "
                 + "Compare --join and cluster.id.");
         }
 

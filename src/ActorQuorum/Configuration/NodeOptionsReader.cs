@@ -98,7 +98,8 @@ public static class NodeOptionsReader
         if (file.Fields.TryGetValue(ReferenceConfiguration.RootKey, out var assignments)) return assignments[^1].KeyOrigin;
         var nearest = file.Fields.FirstOrDefault(f => Spelling.Nearest(f.Key, [ReferenceConfiguration.RootKey]) is not null);
         throw nearest.Key is null
-            ? new Origin(path, 1).Error($"the object '{ReferenceConfiguration.RootKey}' is missing: write the node's settings as {RootSyntax}.")
+            ? new Origin(path, 1).Error(
+                $"the object '{ReferenceConfiguration.RootKey}' is missing: write the node's settings as {RootSyntax}.")
             : nearest.Value[0].KeyOrigin.Error($"unknown key '{nearest.Key}'; did you mean '{ReferenceConfiguration.RootKey}'?");
     }
 

@@ -51,7 +51,8 @@ internal sealed class DataDirectory : IDisposable
         IDisposable directoryLock = AcquireLock(files, path);
         try
         {
-            var directory = new DataDirectory(path, ReadOrCreateIdentity(files, path, clusterId, member, memberName, newIncarnation), directoryLock);
+            var directory =
+                new DataDirectory(path, ReadOrCreateIdentity(files, path, clusterId, member, memberName, newIncarnation), directoryLock);
             directory.DeleteOtherEras(files);
             return directory;
         }
@@ -175,7 +176,8 @@ internal sealed class DataDirectory : IDisposable
         {
             throw new DataDirectoryException(
                 $"The data directory {path} belongs to member {identity.MemberName} ({identity.Member}) "
-                + $"of cluster {identity.ConfiguredClusterId:x16}, but this node is member {memberName} ({member}) of cluster {clusterId:x16}. "
+                + $"of cluster {identity.ConfiguredClusterId:x16}, "
+                + $"but this node is member {memberName} ({member}) of cluster {clusterId:x16}. "
                 + "Set the right node.data-dir, or restore the cluster id and members from the first start.");
         }
 

@@ -25,7 +25,8 @@ internal static class EraDirectories
             return
             [
                 .. files.ListDirectories(root).Where(name =>
-                    (IsEraDirectory(LogName, name) && HasLog(files, root, name)) || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))),
+                    (IsEraDirectory(LogName, name) && HasLog(files, root, name))
+                    || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))),
             ];
         }
         catch (DirectoryNotFoundException)

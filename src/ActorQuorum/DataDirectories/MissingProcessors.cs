@@ -26,6 +26,8 @@ internal static class MissingProcessors
             if (descriptions.Count < ProcessorSet.MaxCount) descriptions.Add($"'{processor}' (entry {entry.Index})");
         }
 
-        return descriptions.Count == 0 ? null : $"{(descriptions.Count == 1 ? "the processor" : "the processors")} {string.Join(", ", descriptions)}";
+        return descriptions.Count == 0
+            ? null
+            : $"{(descriptions.Count == 1 ? "the processor" : "the processors")} {string.Join(", ", descriptions)}";
     }
 }

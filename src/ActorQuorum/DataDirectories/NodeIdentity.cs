@@ -51,7 +51,8 @@ internal static class NodeIdentity
     }
 
     public static ClusterJoin? FindPreviousJoin(IFileSystem files, NodeOptions options) =>
-        options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory) && !ResetDirectory.IsResetAndEmpty(files, options)
+        options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory)
+        && !ResetDirectory.IsResetAndEmpty(files, options)
             ? JoinFile.Read(files, options.DataDirectory)
             : null;
 

@@ -136,7 +136,10 @@ internal sealed class OfflineNodeStore : IDisposable
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
         _files,
         _directory.Root,
-        Identity with { ClusterId = clusterId, Incarnation = DataDirectory.NextNonZero(newIncarnation), Era = Identity.Era + 1, IsReset = true },
+        Identity with
+        {
+            ClusterId = clusterId, Incarnation = DataDirectory.NextNonZero(newIncarnation), Era = Identity.Era + 1, IsReset = true,
+        },
         _segmentSizeBytes);
 
     /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>

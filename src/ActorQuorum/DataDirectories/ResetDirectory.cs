@@ -28,7 +28,10 @@ internal static class ResetDirectory
         var identity = directory.Identity;
         var isAssigned = identity.ConfiguredClusterId == join.ClusterId && identity.Member == join.Self;
         if (isAssigned || identity.MemberName != options.Name || !IsEmpty(files, directory, options.Log.SegmentSizeBytes)) return;
-        var next = identity with { ClusterId = join.ClusterId, ConfiguredClusterId = join.ClusterId, Member = join.Self, Era = identity.Era + 1 };
+        var next = identity with
+        {
+            ClusterId = join.ClusterId, ConfiguredClusterId = join.ClusterId, Member = join.Self, Era = identity.Era + 1,
+        };
         DataDirectoryReset.Begin(files, directory.Root, next, options.Log.SegmentSizeBytes);
     }
 

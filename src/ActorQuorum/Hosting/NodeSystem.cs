@@ -35,7 +35,8 @@ internal static class NodeSystem
         {
             options.ListeningSocket?.Dispose();
             if (Find<InsecurePeersException>(cause) is { } insecure) throw insecure;
-            if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError) throw new IOException(bindError.Message, socket);
+            if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
+                throw new IOException(bindError.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
             throw new InvalidOperationException(
                 $"The node's actor system cannot start: {reason}. Check the akka section of the configuration file.", cause);

@@ -23,7 +23,8 @@ internal sealed partial class KeyValueStore
     public long FindQuotaCompaction()
     {
         // Do not start another compaction while the previous one is still freeing memory.
-        if (!IsNearQuota || _hasVersionsToDrop || _index.Sizes.TotalBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGainDivisor) return 0;
+        if (!IsNearQuota || _hasVersionsToDrop || _index.Sizes.TotalBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGainDivisor)
+            return 0;
 
         // Puts are refused once the quota is reached, so in that case keep no history at all.
         var keptBytes = SizeBytes >= QuotaBytes ? 0 : Math.Max(0, HighWaterBytes - _index.Sizes.LatestBytes) / 2;

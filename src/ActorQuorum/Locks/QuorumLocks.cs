@@ -93,7 +93,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         if (found.Kvs is not [var first]) return null;
         Task<LockSession>? session;
         lock (_gate) session = _session;
-        if (session is { IsCompletedSuccessfully: true, Result: var current } && current.Lease.Id == first.Lease && !current.IsHeld(first.Key))
+        if (session is { IsCompletedSuccessfully: true, Result: var current }
+            && current.Lease.Id == first.Lease && !current.IsHeld(first.Key))
             return null;
         return await _store.Leases.GetAsync(first.Lease, cancellationToken).ConfigureAwait(false);
     }
@@ -183,10 +184,12 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    private async Task<WaitResult> WaitAsync(LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<WaitResult> WaitAsync(
+        LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var stop = new CancellationTokenSource(limit, _options.Time);
-        await using var cancelRegistration = cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
+        await using var cancelRegistration =
+            cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
         await using var lostRegistration = session.Lease.CancelWhenLost(stop);
         while (true)
         {

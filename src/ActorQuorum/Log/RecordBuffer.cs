@@ -23,7 +23,8 @@ internal sealed class RecordBuffer
         Record.PrefixBytes + Record.HeaderBytes + RecordPayload.EntryHeaderBytes + (long)entry.Payload.Length;
 
     public static long GetSize(HardState state) =>
-        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.StateHeaderBytes + ((long)RecordPayload.MemberBytes * state.Founding.Length);
+        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.StateHeaderBytes
+        + ((long)RecordPayload.MemberBytes * state.Founding.Length);
 
     public void Add(RecordKind kind, SyncMark mark)
     {

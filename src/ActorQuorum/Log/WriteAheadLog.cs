@@ -223,5 +223,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     }
 
     private static string? Rebase(GroupLogState tail, LogBase logBase) =>
-        logBase.IsReset ? tail.Reset(new LogPosition(logBase.Index, logBase.Term)) : tail.Compact(new LogPosition(logBase.Index, logBase.Term));
+        logBase.IsReset
+            ? tail.Reset(new LogPosition(logBase.Index, logBase.Term))
+            : tail.Compact(new LogPosition(logBase.Index, logBase.Term));
 }

@@ -27,7 +27,8 @@ internal sealed class ProcessorSet(
     /// <summary>Returns an error message, or null if the name is valid.</summary>
     public static string? ValidateName(string name) => ProcessFields.IsValidName(Encoding.UTF8.GetBytes(name))
         ? null
-        : $"A processor's name must have 1 to {ProcessFields.MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', but is \"{name}\".";
+        : $"A processor's name must have 1 to {ProcessFields.MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', "
+            + $"but is \"{name}\".";
 
     public bool TryFind(string name, [NotNullWhen(true)] out ProcessorHandler? handler) => _handlers.TryGetValue(name, out handler);
 

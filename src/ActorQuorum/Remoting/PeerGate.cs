@@ -85,7 +85,8 @@ internal static class PeerGate
     {
         var truncated = text.Length > MaxLoggedCharacters ? text[..MaxLoggedCharacters] + "…" : text;
         var clean = new StringBuilder(truncated.Length);
-        foreach (var character in truncated.EnumerateRunes()) clean.Append(PeerContact.IsUnsafeInLog(character) ? "?" : character.ToString());
+        foreach (var character in truncated.EnumerateRunes())
+            clean.Append(PeerContact.IsUnsafeInLog(character) ? "?" : character.ToString());
         return clean.ToString();
     }
 

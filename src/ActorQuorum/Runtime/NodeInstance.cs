@@ -32,7 +32,8 @@ internal sealed partial class NodeInstance
     private Task? _ending;
 
     private NodeInstance(
-        NodeServices services, NodeEnvironment environment, NodeActors actors, NodeStorage storage, KeyValueStore store, StartupAuthGuard auth)
+        NodeServices services, NodeEnvironment environment, NodeActors actors, NodeStorage storage, KeyValueStore store,
+        StartupAuthGuard auth)
     {
         _auth = auth;
         _services = services;

@@ -62,7 +62,8 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
                 path, 12, $"its header has a length of {size} bytes, but the file has only {file.Length} bytes");
         bytes = new byte[size];
         ReadOnlySpan<byte> header = bytes;
-        if (file.Read(0, bytes) < size || Crc32C.Append(0, header[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(header[^CrcBytes..]))
+        if (file.Read(0, bytes) < size
+            || Crc32C.Append(0, header[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(header[^CrcBytes..]))
             throw new SnapshotDamagedException(path, 0, "the checksum of its header does not match");
 
         // All versions keep magic, version, length and checksum at the same offsets, so damage is not mistaken for a newer format.

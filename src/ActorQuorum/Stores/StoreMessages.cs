@@ -10,7 +10,10 @@ internal static class StoreMessages
     public static ByteString ToByteString(this Bytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
 
     public static StoreEntry ToEntry(this KeyValue message) =>
-        new(message.Key.Memory, message.Value.Memory, message.CreateRevision, message.ModRevision, message.Version) { Lease = message.Lease };
+        new(message.Key.Memory, message.Value.Memory, message.CreateRevision, message.ModRevision, message.Version)
+        {
+            Lease = message.Lease,
+        };
 
     public static KeyValue ToMessage(this StoreEntry entry) => new()
     {

@@ -48,5 +48,6 @@ public sealed record StoreRange
         return new(prefix.Memory, end);
     }
 
-    private static Bytes EnsureNotEmpty(Bytes key) => key.IsEmpty ? throw new ArgumentException("The key must not be empty.", nameof(key)) : key;
+    private static Bytes EnsureNotEmpty(Bytes key) =>
+        key.IsEmpty ? throw new ArgumentException("The key must not be empty.", nameof(key)) : key;
 }

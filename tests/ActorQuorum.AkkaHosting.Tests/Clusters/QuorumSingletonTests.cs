@@ -75,7 +75,8 @@ public sealed class QuorumSingletonTests
             }));
         using var host = builder.Build();
         await host.StartAsync().InTime();
-        (await host.Services.GetRequiredService<IRequiredActor<FlakyActor>>().ActorRef.AskWithRetryAsync("are you there?")).ShouldBe("start 2");
+        (await host.Services.GetRequiredService<IRequiredActor<FlakyActor>>().ActorRef.AskWithRetryAsync("are you there?"))
+            .ShouldBe("start 2");
         await host.StopAsync().InTime();
     }
 

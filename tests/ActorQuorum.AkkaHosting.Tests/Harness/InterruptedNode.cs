@@ -22,7 +22,8 @@ internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : I
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         var answer = await node.QueryAsync(query, consistency, cancellationToken);
-        if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive && Interlocked.Increment(ref _queries) == 1)
+        if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive
+            && Interlocked.Increment(ref _queries) == 1)
             await interrupt();
         return answer;
     }

@@ -31,7 +31,8 @@ public sealed class LostLeaseTests
         (await other["sbr"].Acquire().InTime()).ShouldBeTrue();
         clock.Elapsed.ShouldBeGreaterThan(s_timeToLive / 2);
         holder["sbr"].CheckLease().ShouldBeFalse();
-        (await lossCallback.Task.InTime()).ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
+        (await lossCallback.Task.InTime())
+            .ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
         (await Should.ThrowAsync<LeaseException>(() => holder["sbr"].Acquire().InTime()))
             .Message.ShouldContain("did not answer within 6 s");
     }

@@ -51,7 +51,8 @@ internal sealed partial class Schedule
             0 when nonMembers.Count > 0 => new AttachMembers([.. nonMembers.Take(1 + (choice / 512 % 2))], timeout),
             1 when nonMembers.Count > 0 => new AddLearners([nonMembers[^1]]),
             2 when learners.Count > 0 => new PromoteMembers([learners[choice / 64 % learners.Count]]),
-            3 when membership.Voters.Length > MinVoters => new DetachMembers([membership.Voters[choice / 64 % membership.Voters.Length].Id]),
+            3 when membership.Voters.Length > MinVoters =>
+                new DetachMembers([membership.Voters[choice / 64 % membership.Voters.Length].Id]),
             4 when learners.Count > 0 => new DetachMembers([learners[0]]),
             _ => new UpdateContact(membership.Members[0].Id, new("", "", $"client:{choice % 1000}")),
         };

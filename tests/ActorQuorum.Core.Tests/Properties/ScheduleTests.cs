@@ -55,7 +55,8 @@ public sealed class ScheduleTests
     }
 
     private static void Check(
-        Func<CoreCluster> createCluster, int schedules, int length, int minElections, bool changesMembers = false, Action<Schedule>? onCompleted = null)
+        Func<CoreCluster> createCluster, int schedules, int length, int minElections,
+        bool changesMembers = false, Action<Schedule>? onCompleted = null)
     {
         var elections = 0;
         var committed = 0L;

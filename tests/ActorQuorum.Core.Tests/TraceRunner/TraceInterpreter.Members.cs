@@ -14,7 +14,8 @@ internal sealed partial class TraceInterpreter
     private void Attach(TraceCommand command)
     {
         var timeout = command.Option("timeout") is { } time ? Time(time) : DefaultTimeout;
-        Change(command, "attach", newcomers => new AttachMembers([.. newcomers.Select(CoreCluster.CreateNewcomer)], timeout), mayBeNew: true);
+        Change(
+            command, "attach", newcomers => new AttachMembers([.. newcomers.Select(CoreCluster.CreateNewcomer)], timeout), mayBeNew: true);
     }
 
     private void Learn(TraceCommand command) =>

@@ -32,7 +32,8 @@ public sealed class CounterTests
     {
         var node = new VotingCoreRig(new() { Self = VotingCoreRig.Member("A", 1) });
         node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000 });
-        node.Run(4, () => node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
+        node.Run(
+            4, () => node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
         node.Persists.Last().Epoch.Counter.ShouldBe(1_000_000_001);
     }
 

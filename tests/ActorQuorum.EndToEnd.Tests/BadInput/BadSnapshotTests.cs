@@ -117,7 +117,8 @@ public sealed partial class BadSnapshotTests : IDisposable
     }
 
     private static void ShouldBeRefused(string file, string what) =>
-        Should.Throw<SnapshotDamagedException>(() => SnapshotContent.ReadAndVerify(file), what).Message.ShouldContain($"{file} is damaged at offset ");
+        Should.Throw<SnapshotDamagedException>(() => SnapshotContent.ReadAndVerify(file), what)
+            .Message.ShouldContain($"{file} is damaged at offset ");
 
     private byte[] Write(string name)
     {
@@ -132,7 +133,8 @@ public sealed partial class BadSnapshotTests : IDisposable
             }));
         }
 
-        var head = new SnapshotHeader(0xC1, 0, new SnapshotMetadata(7, 3, Core.Raft.Members.Membership.Empty, []), DateTimeOffset.UnixEpoch);
+        var head = new SnapshotHeader(
+            0xC1, 0, new SnapshotMetadata(7, 3, Core.Raft.Members.Membership.Empty, []), DateTimeOffset.UnixEpoch);
         using (var writer = new SnapshotWriter(new LocalFileSystem().Open(path, create: true), head, blockBytes: 200))
         using (var capture = store.Capture())
         {

@@ -51,7 +51,8 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             "env", $"{variable}={_cluster.Endpoints}", "dotnet", CliProcess.Library, "put", "from-variable", "1"));
         put.Output.ShouldBe("OK", put.ToString());
 
-        var result = await CliProcess.RunAsync(CliProcess.StartProgram("env", $"{variable}=here", "dotnet", CliProcess.Library, "get", "a"));
+        var result = await CliProcess.RunAsync(
+            CliProcess.StartProgram("env", $"{variable}=here", "dotnet", CliProcess.Library, "get", "a"));
         (result.ExitCode, result.Errors).ShouldBe((2, $"aq: {variable}: 'here' is not host:port, such as 127.0.0.1:2391."));
     }
 

@@ -17,7 +17,8 @@ public sealed class VoteScriptTests
             "echo epoch $ACTORQUORUM_EPOCH of $ACTORQUORUM_FORMATION");
         var slave = scripts.Write("slave", "$ACTORQUORUM_NODE $ACTORQUORUM_ROLE");
         var (a, b, c) = await MastershipTests.StartThreeNodesAsync(network, "--cluster", "shop", "-m", master, "-s", slave);
-        foreach (var line in (string[])["master shop A leader A", "slave B follower", "slave C follower"]) await scripts.WaitForLineAsync(line);
+        foreach (var line in (string[])["master shop A leader A", "slave B follower", "slave C follower"])
+            await scripts.WaitForLineAsync(line);
         await a.Process.WaitForOutputAsync("on-leader: epoch ");
 
         // Ctrl-C stops the node immediately, without a goodbye. Its slave script still runs.

@@ -43,7 +43,8 @@ internal sealed class Mutator(FuzzTarget target, Random random)
             case 7:
                 var other = inputs[random.Next(inputs.Count)];
                 return [.. bytes[..at], .. other[random.Next(other.Length + 1)..]];
-            case 8 when target.Tokens.Count > 0: return [.. bytes[..at], .. target.Tokens[random.Next(target.Tokens.Count)], .. bytes[at..]];
+            case 8 when target.Tokens.Count > 0:
+                return [.. bytes[..at], .. target.Tokens[random.Next(target.Tokens.Count)], .. bytes[at..]];
             case 9 when random.Next(10) == 0:
                 var copies = Enumerable.Repeat(bytes[at..end], random.Next(MaxCopies)).SelectMany(piece => piece);
                 return [.. bytes[..at], .. copies, .. bytes[end..]];

@@ -28,7 +28,10 @@ internal static class FileTargets
             disk, Directory, new() { ClusterId = s_header.ClusterId, Member = s_header.Member, Incarnation = s_header.Incarnation }, out _)
             .Dispose();
     })
-    { ExpectedExceptions = [typeof(StorageDamagedException), typeof(NewerFormatException), typeof(DataDirectoryException)], Repair = RepairLog };
+    {
+        ExpectedExceptions = [typeof(StorageDamagedException), typeof(NewerFormatException), typeof(DataDirectoryException)],
+        Repair = RepairLog,
+    };
 
     public static FuzzTarget Snapshots { get; } = new("snapshots", [.. SnapshotSamples()], static bytes =>
     {

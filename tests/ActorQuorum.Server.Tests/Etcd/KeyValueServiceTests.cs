@@ -94,7 +94,8 @@ public sealed class KeyValueServiceTests
         await using var rig = await ServerRig.OpenAsync();
         await ShouldBeRefusedAsync(
             ServerRig.Put, new PutRequest { Key = s_key, Value = s_key, IgnoreValue = true }, "etcdserver: value is provided");
-        await ShouldBeRefusedAsync(ServerRig.Put, new PutRequest { Key = s_key, Lease = 5, IgnoreLease = true }, "etcdserver: lease is provided");
+        await ShouldBeRefusedAsync(
+            ServerRig.Put, new PutRequest { Key = s_key, Lease = 5, IgnoreLease = true }, "etcdserver: lease is provided");
         await ShouldBeRefusedAsync(
             ServerRig.Range, new RangeRequest { Key = s_key, SortTarget = (RangeRequest.Types.SortTarget)5 },
             "etcdserver: invalid sort option");

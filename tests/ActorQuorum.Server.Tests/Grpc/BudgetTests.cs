@@ -74,7 +74,8 @@ public sealed class BudgetTests
     public async Task Single_bytes_do_not_extend_the_timeout()
     {
         var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
-        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time)
+            .AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         for (var i = 0; i < 3; i++)
         {
@@ -91,7 +92,8 @@ public sealed class BudgetTests
     {
         const int PieceBytes = 50_000;
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
-        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time)
+            .AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[PieceBytes], claimedLength: 5 * PieceBytes));
         for (var i = 1; i < 5; i++)
         {

@@ -13,7 +13,8 @@ public sealed class GatewayMemoryTests
     public async Task Stream_requests_can_arrive_byte_by_byte()
     {
         var pipe = new Pipe();
-        using var requests = new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
+        using var requests =
+            new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 100, MemoryBudget.Unlimited);
         for (var id = 1; id <= 3; id++)
         {
             var next = requests.MoveNext(CancellationToken.None);

@@ -8,7 +8,8 @@ namespace ActorQuorum.Server.Tests.Listening;
 internal sealed class ConnectionFlood : IConnectionListenerFactory, IConnectionListener
 {
     private const int MaxConnections = 1000;
-    private readonly TaskCompletionSource[] _accepted = [.. Enumerable.Range(0, MaxConnections + 1).Select(_ => new TaskCompletionSource())];
+    private readonly TaskCompletionSource[] _accepted =
+        [.. Enumerable.Range(0, MaxConnections + 1).Select(_ => new TaskCompletionSource())];
 
     public List<OpenConnection> Accepted { get; } = [];
 

@@ -54,7 +54,8 @@ internal sealed class TlsServerRig : IAsyncDisposable
     public SslClientAuthenticationOptions CreateClientOptions(X509Certificate2? clientCertificate = null) => new()
     {
         CertificateChainPolicy = CertificateFile.CreatePolicy([Authority.Certificate]),
-        ClientCertificateContext = clientCertificate is null ? null : SslStreamCertificateContext.Create(clientCertificate, null, offline: true),
+        ClientCertificateContext =
+            clientCertificate is null ? null : SslStreamCertificateContext.Create(clientCertificate, null, offline: true),
     };
 
     public WireClient Grpc(X509Certificate2? clientCertificate = null) => new(Server.Address, CreateClientOptions(clientCertificate));

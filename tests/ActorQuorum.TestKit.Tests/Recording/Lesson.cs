@@ -81,7 +81,8 @@ internal sealed class Lesson
         lesson.Run(80);
         string[] minority = [first.Name, minorityFollower.Name];
         cluster.Partition(minority, [.. cluster.Nodes.Select(node => node.Name).Except(minority)]);
-        lesson.Narrate($"The network splits. {first.Name} still believes that it is the leader, but it can reach only {minorityFollower.Name}.");
+        lesson.Narrate(
+            $"The network splits. {first.Name} still believes that it is the leader, but it can reach only {minorityFollower.Name}.");
         lesson.Run(40);
         var pendingWrite = cluster.Put(first, "colour", "red");
         lesson.Narrate(

@@ -87,7 +87,8 @@ public sealed class RunRecorderTests
         var stop = events.Single(recordedEvent => Kind(recordedEvent) == "stop").GetProperty("node");
         stop.GetProperty("name").GetString().ShouldBe(leader.Name);
         stop.GetProperty("terms").EnumerateArray().Sum(run => run[1].GetInt64()).ShouldBe(leader.RecordedLog!.LastIndex);
-        var elected = events.Single(recordedEvent => Kind(recordedEvent) == "role" && recordedEvent.GetProperty("role").GetString() == "Leader");
+        var elected = events.Single(
+            recordedEvent => Kind(recordedEvent) == "role" && recordedEvent.GetProperty("role").GetString() == "Leader");
         elected.GetProperty("cause").GetString().ShouldBe("VotesWon");
         elected.GetProperty("votes").GetArrayLength().ShouldBe(2);
     }

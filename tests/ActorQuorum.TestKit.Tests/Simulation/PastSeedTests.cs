@@ -18,7 +18,8 @@ public sealed class PastSeedTests
     [InlineData(1795189767029, "a forwarded delete arrived twice")]
     public void A_seed_that_found_a_bug_passes_now(ulong seed, string bug)
     {
-        var report = new SimulationRun(new() { Seed = seed, Nodes = 5, Duration = TimeSpan.FromSeconds(30), Faults = s_upToReordering }).Execute();
+        var report = new SimulationRun(new() { Seed = seed, Nodes = 5, Duration = TimeSpan.FromSeconds(30), Faults = s_upToReordering })
+            .Execute();
         report.Coverage.Commits.ShouldBeGreaterThan(0, bug);
     }
 

@@ -25,7 +25,8 @@ public sealed class RolloutTests
         Settle(cluster);
 
         foreach (var receiver in cluster.Nodes)
-            GetRejection(cluster, receiver).ShouldBe($"{outdatedNode.Name} runs a build without processor 'new': roll the build out there first");
+            GetRejection(cluster, receiver)
+                .ShouldBe($"{outdatedNode.Name} runs a build without processor 'new': roll the build out there first");
         foreach (var receiver in cluster.Nodes) Call(cluster, receiver, "old").Result!.IsSuccess.ShouldBeTrue();
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
 
@@ -93,7 +94,8 @@ public sealed class RolloutTests
         RestartWithBuild(cluster, rolledBackNode);
         Settle(cluster);
 
-        GetRejection(cluster, leader).ShouldBe($"{rolledBackNode.Name} runs a build without processor 'new': roll the build out there first");
+        GetRejection(cluster, leader)
+            .ShouldBe($"{rolledBackNode.Name} runs a build without processor 'new': roll the build out there first");
         GetRejection(cluster, rolledBackNode).ShouldStartWith(rolledBackNode.Name);
         cluster.Nodes.ShouldAllBe(node => node.IsRunning);
     }
@@ -143,7 +145,8 @@ public sealed class RolloutTests
         var leader = cluster.RunUntilLeader();
         var outdatedNode = cluster.Nodes.First(node => node != leader);
         var dropCount = 0;
-        cluster.Drop(message => message.Kind == kind && (message.From == outdatedNode.Name || message.To == outdatedNode.Name) && ++dropCount < 3);
+        cluster.Drop(message =>
+            message.Kind == kind && (message.From == outdatedNode.Name || message.To == outdatedNode.Name) && ++dropCount < 3);
         RestartWithBuild(cluster, outdatedNode);
         Settle(cluster);
 

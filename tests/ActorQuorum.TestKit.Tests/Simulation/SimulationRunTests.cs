@@ -142,7 +142,9 @@ public sealed class SimulationRunTests
     public void Each_seed_has_its_own_selection_of_faults()
     {
         Nemesis CreateNemesis(ulong seed) => new(new SimulatedCluster(3, seed), seed, Nemesis.All);
-        var weights = Enumerable.Range(1, 40).Select(seed => string.Join(' ', Nemesis.All.Select(CreateNemesis((ulong)seed).GetWeight))).ToArray();
+        var weights = Enumerable.Range(1, 40)
+            .Select(seed => string.Join(' ', Nemesis.All.Select(CreateNemesis((ulong)seed).GetWeight)))
+            .ToArray();
         weights.Distinct().Count().ShouldBe(weights.Length);
         weights.SelectMany(line => line.Split(' ')).Distinct().Order(StringComparer.Ordinal).ShouldBe(["0", "1", "2", "4", "8"]);
         Nemesis.All.Where(fault => CreateNemesis(1).GetWeight(fault) > 0).ShouldBe(CreateNemesis(1).Faults);

@@ -319,7 +319,8 @@ public sealed class SnapshotTests
         laggingNode.CommitIndex.ShouldBeLessThan(250);
     }
 
-    private static void Fill(SimulatedCluster cluster, int puts, string prefix = "key", SimulatedNode? excludedNode = null, int valueBytes = 20)
+    private static void Fill(
+        SimulatedCluster cluster, int puts, string prefix = "key", SimulatedNode? excludedNode = null, int valueBytes = 20)
     {
         for (var i = 0; i < puts; i++)
         {

@@ -5,7 +5,8 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 /// <summary>Prints the trace hash of a seed, for a test that compares two processes.</summary>
 internal static class TraceProgram
 {
-    public static void Main(string[] arguments) => Console.WriteLine(ComputeTraceHash(ulong.Parse(arguments[0], CultureInfo.InvariantCulture)));
+    public static void Main(string[] arguments) =>
+        Console.WriteLine(ComputeTraceHash(ulong.Parse(arguments[0], CultureInfo.InvariantCulture)));
 
     /// <summary>Runs a seed with all faults and changes.</summary>
     public static ulong ComputeTraceHash(ulong seed) =>

@@ -55,7 +55,8 @@ internal sealed class ActorRig
         if (_process.Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
     }
 
-    private IActorRef StartRecorder(string name, List<object> messages) => Environment.Start($"recorded-{name}", () => new Recorder(messages));
+    private IActorRef StartRecorder(string name, List<object> messages) =>
+        Environment.Start($"recorded-{name}", () => new Recorder(messages));
 
     private sealed class Recorder(List<object> messages) : UntypedActor
     {

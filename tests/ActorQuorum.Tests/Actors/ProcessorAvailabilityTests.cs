@@ -206,7 +206,8 @@ public sealed class ProcessorAvailabilityTests
             "n3 runs a build without the processors b. The leader n1 refuses commands for them while that member is connected");
     }
 
-    private ProcessorAvailability CreateAvailability(params string[] processors) => new([.. processors], SilenceTimeout, Ask, 100, new(_logger, "n1", id => $"n{id.Value}"));
+    private ProcessorAvailability CreateAvailability(params string[] processors) =>
+        new([.. processors], SilenceTimeout, Ask, 100, new(_logger, "n1", id => $"n{id.Value}"));
 
     private bool Ask(MemberId to, long number)
     {
@@ -226,7 +227,8 @@ public sealed class ProcessorAvailabilityTests
         ReportProcessors(Three, "a");
     }
 
-    private bool ReportProcessors(MemberId member, params string[] names) => _availability.RecordProcessors(member, GetRequestNumber(member), [.. names]);
+    private bool ReportProcessors(MemberId member, params string[] names) =>
+        _availability.RecordProcessors(member, GetRequestNumber(member), [.. names]);
 
     private long GetRequestNumber(MemberId member) => _requests.Last(request => request.To == member).Number;
 

@@ -26,7 +26,8 @@ public sealed class CertificateFileTests : IDisposable
     [Fact]
     public void A_certificate_and_its_key_are_read_from_two_PEM_files()
     {
-        var context = CertificateFile.ReadWithPrivateKey(Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", KeyPem()), password: null);
+        var context = CertificateFile.ReadWithPrivateKey(
+            Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", KeyPem()), password: null);
         context.TargetCertificate.Thumbprint.ShouldBe(_certificate.Thumbprint);
         context.TargetCertificate.HasPrivateKey.ShouldBeTrue();
     }
@@ -57,7 +58,8 @@ public sealed class CertificateFileTests : IDisposable
         using var other = _authority.IssueForUser("alice", s_now.AddHours(-1), s_now.AddHours(1));
         using var key = other.GetECDsaPrivateKey()!;
         var (certificate, keyFile) = (Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", key.ExportPkcs8PrivateKeyPem()));
-        CertificateFile.IsUnreadable(Should.Throw<Exception>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null)))
+        CertificateFile.IsUnreadable(
+            Should.Throw<Exception>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null)))
             .ShouldBeTrue();
     }
 

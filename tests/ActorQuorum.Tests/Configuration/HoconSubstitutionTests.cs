@@ -35,7 +35,8 @@ public sealed class HoconSubstitutionTests
             Environment.SetEnvironmentVariable(name, null);
         }
 
-        static ActorQuorum.Configuration.Hocon.HoconObject ReadFile(string path) => ActorQuorum.Configuration.Hocon.HoconReader.ReadFile(path);
+        static ActorQuorum.Configuration.Hocon.HoconObject ReadFile(string path) =>
+            ActorQuorum.Configuration.Hocon.HoconReader.ReadFile(path);
     }
 
     [Fact]

@@ -375,7 +375,8 @@ public sealed class NodeOptionsReaderTests : IDisposable
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path)).Message.ShouldBe(
             $"{path}:1: the file does not exist (looked for '{path}'): check its name and the current directory.");
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load("")).Message.ShouldContain("expected a file name");
-        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.GetPath("."))).Message.ShouldContain("this is a directory");
+        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.GetPath(".")))
+            .Message.ShouldContain("this is a directory");
     }
 
     [Fact]

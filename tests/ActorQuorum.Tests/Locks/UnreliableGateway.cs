@@ -19,7 +19,8 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        if (NextTransaction is not { } send || GetKind(command) != CommandKind.Txn) return _gateway.ProposeAsync(command, cancellationToken);
+        if (NextTransaction is not { } send || GetKind(command) != CommandKind.Txn)
+            return _gateway.ProposeAsync(command, cancellationToken);
         NextTransaction = null;
         return send(() => _gateway.ProposeAsync(command, default));
     }

@@ -23,6 +23,7 @@ public sealed class AttachedSystemTests
 
     private sealed class Listener : ReceiveActor
     {
-        public Listener(TaskCompletionSource<RoleChanged> notification) => Receive<RoleChanged>(changed => notification.TrySetResult(changed));
+        public Listener(TaskCompletionSource<RoleChanged> notification) =>
+            Receive<RoleChanged>(changed => notification.TrySetResult(changed));
     }
 }

@@ -21,7 +21,8 @@ internal sealed class InMemoryCluster : IAsyncDisposable
 
     public QuorumNode this[string name] => _nodes[name];
 
-    public static async Task<InMemoryCluster> StartAsync(int count, Action<QuorumBuilder>? configure = null, TimeSpan? electionTimeout = null)
+    public static async Task<InMemoryCluster> StartAsync(
+        int count, Action<QuorumBuilder>? configure = null, TimeSpan? electionTimeout = null)
     {
         var cluster = new InMemoryCluster(count) { ElectionTimeout = electionTimeout ?? new ElectionOptions().Timeout };
         foreach (var member in cluster._members) await cluster.StartAsync(member.Name, configure);

@@ -39,7 +39,8 @@ public sealed class RepairTests
             () => node.AttachAsync([new("n2", SoloOptions("n2").Members[0].Peer), new("n3", SoloOptions("n3").Members[0].Peer)]),
             QuorumError.NoLeader, QuorumError.ChangeInProgress);
         foreach (var name in new[] { "n2", "n3" })
-            await cluster.StartAsync(name, change: _ => SoloOptions(name) with { Join = ClusterJoin.Find(SoloOptions(name), clusterId, members) });
+            await cluster.StartAsync(
+                name, change: _ => SoloOptions(name) with { Join = ClusterJoin.Find(SoloOptions(name), clusterId, members) });
         await Eventually.ShouldBeAsync(
             () => cluster.Nodes.All(each => each.Members.Count == 3 && each.Members.All(member => !member.IsLearner)),
             "all members are voters");

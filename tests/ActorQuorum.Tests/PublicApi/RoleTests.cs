@@ -181,7 +181,8 @@ public sealed class RoleTests
 
         await Eventually.ShouldBeAsync(
             () => first.Members.Count == 5 && first.Members.All(member => !member.IsLearner), "the new members are voters");
-        MemberId[] detachedIds = [.. cluster.Nodes.Where(node => node != isolated && !newcomers.Contains(node)).Select(node => node.Status.Self.Id)];
+        MemberId[] detachedIds =
+            [.. cluster.Nodes.Where(node => node != isolated && !newcomers.Contains(node)).Select(node => node.Status.Self.Id)];
         await Retry.WhileAsync(() => newcomers[0].DetachAsync(detachedIds), QuorumError.ChangeInProgress);
 
         NodeRole? last = null;

@@ -68,7 +68,8 @@ public class BallotEncodingTests
     public void Too_many_members_are_refused()
     {
         var many = Enumerable.Range(1, MessageEncoding.MemberLimit + 1);
-        GetDecodeError(new Wire.Ballot { ContactList = new() { Contacts = { many.Select(i => Contact((ulong)i)) } } }).ShouldContain("more than");
+        GetDecodeError(new Wire.Ballot { ContactList = new() { Contacts = { many.Select(i => Contact((ulong)i)) } } })
+            .ShouldContain("more than");
         GetDecodeError(new Wire.Ballot { RosterUpdate = new() { Before = { many.Select(i => (ulong)i) } } }).ShouldContain("more than");
     }
 

@@ -41,7 +41,8 @@ public sealed class RemotePeersTests : IAsyncDisposable
 
         var restarted = new TestMember(_systems, 2, two.Port);
         restarted.Peers.Connect(one.Id, one.Address);
-        await Eventually.ShouldBeAsync(() => one.IsConnectedTo(restarted) && restarted.IsConnectedTo(one), "the members are connected again");
+        await Eventually.ShouldBeAsync(
+            () => one.IsConnectedTo(restarted) && restarted.IsConnectedTo(one), "the members are connected again");
         one.Peers.Send(restarted.Id, new Forward(1, RequestKind.Command, default, TimeSpan.Zero)).ShouldBeTrue();
         await restarted.ShouldReceiveAsync(m => m is FromPeer(_, Forward), "the request arrives");
         one.Warnings.Count.ShouldBe(1);

@@ -71,7 +71,8 @@ internal sealed class TestMember
         await Eventually.ShouldBeAsync(() => IsConnectedTo(other) && other.IsConnectedTo(this), "the members are connected");
     }
 
-    public Task ShouldReceiveAsync(Func<object, bool> predicate, string description) => Eventually.ShouldBeAsync(() => _messages.Any(predicate), description);
+    public Task ShouldReceiveAsync(Func<object, bool> predicate, string description) =>
+        Eventually.ShouldBeAsync(() => _messages.Any(predicate), description);
 
     public async Task StopAsync()
     {

@@ -64,5 +64,6 @@ public sealed class ScriptCheckTests : IDisposable
         RoleScript.Create("on-leader", Path.GetRelativePath(Environment.CurrentDirectory, path))!.Path.ShouldBe(path);
     }
 
-    private static string GetError(string path) => Should.Throw<UnusableScriptException>(() => RoleScript.Create("on-leader", path)).Message;
+    private static string GetError(string path) =>
+        Should.Throw<UnusableScriptException>(() => RoleScript.Create("on-leader", path)).Message;
 }

@@ -18,7 +18,8 @@ public sealed class KeyIndexTests
     public void Later_changes_do_not_affect_a_frozen_root()
     {
         var operation = Gen.Frequency(
-            (40, Gen.Constant(Operation.Put)), (30, Gen.Constant(Operation.Delete)), (2, Gen.Constant(Operation.Freeze)), (1, Gen.Constant(Operation.Drop)));
+            (40, Gen.Constant(Operation.Put)), (30, Gen.Constant(Operation.Delete)),
+            (2, Gen.Constant(Operation.Freeze)), (1, Gen.Constant(Operation.Drop)));
         var script = Gen.ArrayOf(from kind in operation from key in Keys.Many select (kind, key), 2500);
         Prop.ForAll(script.ToArbitrary(), Replay).Check(Config.QuickThrowOnFailure.WithMaxTest(10));
     }
@@ -197,7 +198,8 @@ public sealed class KeyIndexTests
 
             // Deletes whole ranges, so that nodes of every level lose their first child and most of the others.
             var from = random.Next(1 << 20);
-            foreach (var key in model.Keys.Where(key => random.Next(50) > 0 && (ToNumber(key) - from) % (1 << 18) < (1 << 17) * 1.9).ToArray())
+            foreach (var key in model.Keys
+                .Where(key => random.Next(50) > 0 && (ToNumber(key) - from) % (1 << 18) < (1 << 17) * 1.9).ToArray())
             {
                 index.Delete(key, ++revision);
                 model.Remove(key);

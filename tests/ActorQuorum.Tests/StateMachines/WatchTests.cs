@@ -168,7 +168,8 @@ public sealed class WatchTests
             if (i % 5000 == 4999) _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = i - 4500 }));
 
             // Let the readers catch up, because a compaction would cancel watches that are too far behind.
-            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted) && _readerProgress.Min() < i - 3000)
+            while (i % 1000 == 999 && _store.Watches.Count > 0 && readers.Any(reader => !reader.IsCompleted)
+                && _readerProgress.Min() < i - 3000)
                 await Task.Yield();
         }
 
@@ -344,7 +345,8 @@ public sealed class WatchTests
             public bool CanRead => !_isWaiting && _compactedAt is null;
 
             public void Open(KeyValueStore store, long fromRevision) => _watch = store.Watches.Open(
-                new(new(Latin(key), Latin(end))) { SkipsPuts = skipsPuts, SkipsDeletes = skipsDeletes }, fromRevision, () => _isWaiting = false);
+                new(new(Latin(key), Latin(end))) { SkipsPuts = skipsPuts, SkipsDeletes = skipsDeletes },
+                fromRevision, () => _isWaiting = false);
 
             public void Read(RandomRun run, KeyValueStore store)
             {

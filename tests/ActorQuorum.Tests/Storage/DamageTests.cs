@@ -307,7 +307,8 @@ public sealed class DamageTests
     private static StorageDamagedException ShouldBeDamaged(SimulatedDisk disk) =>
         Should.Throw<StorageDamagedException>(() => LogRig.Open(disk, out _));
 
-    private static SimulatedDisk CreateDisk(byte[] segment) => SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [FirstSegment] = segment });
+    private static SimulatedDisk CreateDisk(byte[] segment) =>
+        SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [FirstSegment] = segment });
 
     /// <summary>Checks that the truncated log accepts new records, and still has them after a crash.</summary>
     private static void ShouldAcceptWrites(SimulatedDisk disk, WriteAheadLog log, RecoveredLog recovered)

@@ -96,7 +96,8 @@ public sealed class DamagedSnapshotTests
             storage.Log.Write([new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 9).Select(CreateEntry)], 9, 0, 0, [])]);
             foreach (var index in Enumerable.Range(1, 9)) machine.Apply(index, CreateEntry(index).Payload);
             SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(9, term: 1), machine);
-            if (isCompacted) storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
+            if (isCompacted)
+                storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
             storage.Log.Flush();
             storage.Log.Close();
         }

@@ -99,7 +99,10 @@ internal sealed class NodeStorageRig
 
     public void Compact(int trailing)
     {
-        Persist(new PersistRequest(0, null, 0, [], _lastIndex, 0, 0, []) { Base = new LogBase(_maxSnapshot - trailing, _term, IsReset: false) });
+        Persist(new PersistRequest(0, null, 0, [], _lastIndex, 0, 0, [])
+        {
+            Base = new LogBase(_maxSnapshot - trailing, _term, IsReset: false),
+        });
         Storage.Log.TakeTrimJob()?.Invoke();
     }
 

@@ -294,7 +294,8 @@ public sealed class OfflineNodeStoreTests
         NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
         Entry lastEntry = last is { } payload ? EntryAt(9) with { Payload = payload } : EntryAt(9);
-        storage.Log.Write([new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), lastEntry], 9, 0, 1, [])]);
+        storage.Log.Write(
+            [new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 8).Select(index => EntryAt(index)), lastEntry], 9, 0, 1, [])]);
         storage.Log.Write([new PersistRequest(0, state with { Term = 6 }, 0, [], 9, 0, 2, [])]);
         storage.Log.Flush();
         if (withSnapshot)

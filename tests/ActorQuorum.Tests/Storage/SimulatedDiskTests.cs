@@ -157,7 +157,8 @@ public sealed class SimulatedDiskTests
     public void The_same_seed_gives_the_same_faults()
     {
         GetBytesAfterCrash(5).ShouldBe(GetBytesAfterCrash(5));
-        Enumerable.Range(0, 20).Select(seed => Convert.ToHexString(GetBytesAfterCrash((ulong)seed))).Distinct().Count().ShouldBeGreaterThan(10);
+        Enumerable.Range(0, 20).Select(seed => Convert.ToHexString(GetBytesAfterCrash((ulong)seed)))
+            .Distinct().Count().ShouldBeGreaterThan(10);
 
         static byte[] GetBytesAfterCrash(ulong seed)
         {

@@ -327,7 +327,10 @@ public sealed class WriteAheadLogTests
     private static readonly Dictionary<string, PersistRequest> InvalidBatches = new()
     {
         { "entry 3 was written after entry 1", new PersistRequest(1, null, 0, [new Entry(3, 2, EntryKind.Noop, default)], 3, 0, 9, []) },
-        { "has term 1, the one before has term 2", new PersistRequest(1, null, 0, [new Entry(2, 1, EntryKind.Noop, default)], 2, 0, 9, []) },
+        {
+            "has term 1, the one before has term 2",
+            new PersistRequest(1, null, 0, [new Entry(2, 1, EntryKind.Noop, default)], 2, 0, 9, [])
+        },
         { "has term 3, but the node's term is 2", new PersistRequest(1, null, 0, [new Entry(2, 3, EntryKind.Noop, default)], 2, 0, 9, []) },
         { "the term falls from 2 to 1", new PersistRequest(1, HardState.Initial with { Term = 1 }, 0, [], 1, 0, 9, []) },
         { "a truncation from entry 3 on", new PersistRequest(1, null, 3, [], 2, 0, 9, []) },

@@ -62,7 +62,8 @@ public sealed class VotingLogTests
             .ShouldBe(["node C has said goodbye"]);
         CaptureLines(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It dispatches because of that.")))
             .ShouldBe(["node C dispatches because of that."]);
-        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it."))).ShouldBe(["node C stops: B refused it."]);
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it.")))
+            .ShouldBe(["node C stops: B refused it."]);
     }
 
     [Fact]

@@ -79,7 +79,8 @@ public sealed class AnnouncementTests
     [Fact]
     public void A_name_that_is_too_long_or_contains_control_characters_is_rejected()
     {
-        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.MaxNameLength)))).ShouldBe(AnnouncementVerdict.Taken);
+        Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.MaxNameLength))))
+            .ShouldBe(AnnouncementVerdict.Taken);
         Verdict(AnnouncementCodec.Encode(Cluster, Member(new string('x', VotingOptions.MaxNameLength + 1))))
             .ShouldBe(AnnouncementVerdict.Malformed);
         Verdict(AnnouncementCodec.Encode(Cluster, Member(string.Empty))).ShouldBe(AnnouncementVerdict.Malformed);

@@ -34,7 +34,8 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-12")]
     public async Task A_single_node_becomes_the_master_after_its_discovery_window()
     {
-        var a = await _network.StartAsync(_network.CreateOptions("A") with { Election = new() { DiscoveryWindow = TimeSpan.FromHours(1) } });
+        var a = await _network.StartAsync(
+            _network.CreateOptions("A") with { Election = new() { DiscoveryWindow = TimeSpan.FromHours(1) } });
         var b = await _network.StartAsync(_network.CreateOptions("B") with { ClusterName = "alone" });
         await VotingNetwork.UntilMasterAsync(b);
         a.Status.Role.ShouldBe(VotingRole.None);
@@ -160,7 +161,8 @@ public sealed class VotingNodeTests : IAsyncLifetime
     public async Task A_failed_disk_stops_the_node_before_it_becomes_the_master()
     {
         var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
-        var a = await VotingNode.StartAsync(_network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLog());
+        var a = await VotingNode.StartAsync(
+            _network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLog());
         var changes = CollectAsync(a);
         directory.Delete(recursive: true);
         await Should.ThrowAsync<IOException>(() => a.Completion.WaitAsync(Eventually.Deadline));

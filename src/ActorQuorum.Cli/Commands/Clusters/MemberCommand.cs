@@ -118,7 +118,8 @@ internal static class MemberCommand
     private static async Task<IReadOnlyList<Member>> FindAsync(Client.EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
-    private static DocumentedCommand WithChangeAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<ChangeResult>> change)
+    private static DocumentedCommand WithChangeAction(
+        DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<ChangeResult>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);

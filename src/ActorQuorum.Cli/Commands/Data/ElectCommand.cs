@@ -66,7 +66,8 @@ internal static class ElectCommand
             // After a failover, the new stream starts by repeating the current leader.
             if (response.Kv.Equals(last)) return;
             last = response.Kv;
-            output.Print(new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);
+            output.Print(
+                new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);
         }, stop);
     }
 }

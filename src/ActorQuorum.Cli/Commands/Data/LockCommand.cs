@@ -42,10 +42,13 @@ internal static class LockCommand
             // Locks and elections use the same key layout. Campaign is used because, unlike Lock, it can store the holder's name.
             var request = new CampaignRequest
             {
-                Name = keys.ToStoredKey(lockName), Lease = lockSession.Lease.Id, Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
+                Name = keys.ToStoredKey(lockName),
+                Lease = lockSession.Lease.Id,
+                Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
             };
             var key = await lockSession.AcquireAsync(
-                keys, lockName, (node, options) => node.Election.CampaignAsync(request, options), response => response.Leader.Key, wait.GetValue(parsed));
+                keys, lockName, (node, options) => node.Election.CampaignAsync(request, options),
+                response => response.Leader.Key, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
             if (parsed.GetValue(words) is { Length: > 0 } run)
             {

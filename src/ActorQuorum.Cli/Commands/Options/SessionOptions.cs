@@ -15,6 +15,7 @@ internal sealed class SessionOptions
     {
         // Only the wait for the lock itself can take longer than --timeout.
         var limit = client.Timeout(parsed);
-        return LeaseSession.StartAsync(timeout => client.Connect(parsed, timeout < limit ? timeout : limit), _timeToLive.GetValue(parsed), subject);
+        return LeaseSession.StartAsync(
+            timeout => client.Connect(parsed, timeout < limit ? timeout : limit), _timeToLive.GetValue(parsed), subject);
     }
 }

@@ -24,12 +24,14 @@ internal static class AuthCommand
                 await client.CallAsync((node, options) => node.Auth.AuthEnableAsync(new(), options), isWrite: true);
                 return "Authentication Enabled";
             }),
-        WithChangeAction(new("disable", "Disables authentication. Users and roles remain.", "aq auth disable --user root"), async (_, etcd) =>
-        {
-            using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.AuthDisableAsync(new(), options), isWrite: true);
-            return "Authentication Disabled";
-        }),
+        WithChangeAction(
+            new("disable", "Disables authentication. Users and roles remain.", "aq auth disable --user root"),
+            async (_, etcd) =>
+            {
+                using var client = etcd();
+                await client.CallAsync((node, options) => node.Auth.AuthDisableAsync(new(), options), isWrite: true);
+                return "Authentication Disabled";
+            }),
         BuildStatus(),
     };
 
@@ -42,7 +44,8 @@ internal static class AuthCommand
         command.SetAction(async (parsed, _) =>
         {
             var line = await change(parsed, () => client.Connect(parsed));
-            if (client.Format(parsed) == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", line)));
+            if (client.Format(parsed) == OutputFormat.Json)
+                JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", line)));
             else Console.WriteLine(line);
             return ExitCode.Ok;
         });
@@ -50,7 +53,8 @@ internal static class AuthCommand
     }
 
     /// <summary>Adds the client options to a command, and prints the names that it finds.</summary>
-    public static DocumentedCommand WithListAction(DocumentedCommand command, string column, Func<EtcdClient, Task<IEnumerable<string>>> list)
+    public static DocumentedCommand WithListAction(
+        DocumentedCommand command, string column, Func<EtcdClient, Task<IEnumerable<string>>> list)
     {
         var client = new ClientOptions(OutputFormat.Simple);
         client.AddTo(command);

@@ -30,7 +30,8 @@ internal static class RoleCommand
     private static DocumentedCommand BuildAdd()
     {
         var role = Name();
-        return AuthCommand.WithChangeAction(new("add", "Adds a role without permissions.", "aq role add shop") { role }, async (parsed, etcd) =>
+        var command = new DocumentedCommand("add", "Adds a role without permissions.", "aq role add shop") { role };
+        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
             using var client = etcd();

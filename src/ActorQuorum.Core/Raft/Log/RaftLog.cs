@@ -167,7 +167,8 @@ internal sealed class RaftLog
     /// <summary>Returns the changes since the last call, which the caller must submit to storage.</summary>
     public (LogBase? Base, long TruncateFrom, ImmutableArray<Entry> Entries) TakePendingChanges()
     {
-        var result = (_pendingBase, _truncatedFrom, _firstPendingIndex > LastIndex ? [] : Slice(_firstPendingIndex, LastIndex, long.MaxValue));
+        var result =
+            (_pendingBase, _truncatedFrom, _firstPendingIndex > LastIndex ? [] : Slice(_firstPendingIndex, LastIndex, long.MaxValue));
         _pendingBase = null;
         _truncatedFrom = 0;
         _firstPendingIndex = LastIndex + 1;

@@ -75,8 +75,8 @@ internal sealed class Membership
         new([.. Members.Concat(newcomers).OrderBy(member => member.Id)]);
 
     /// <summary>
-    /// Whether the members for which <paramref name="predicate"/> is true are a quorum. During joint consensus, they must be a majority in both
-    /// configurations.
+    /// Whether the members for which <paramref name="predicate"/> is true are a quorum. During joint consensus, they must be a
+    /// majority in both configurations.
     /// </summary>
     public bool IsQuorum(Func<MemberId, bool> predicate) => IsMajority(Voters, predicate) && (!IsJoint || IsMajority(Outgoing, predicate));
 

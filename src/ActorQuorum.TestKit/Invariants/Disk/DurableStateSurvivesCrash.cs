@@ -27,7 +27,8 @@ internal sealed class DurableStateSurvivesCrash : ClusterInvariant
         for (var index = recovered.Base.Index + 1; index <= last; index++)
         {
             var term = recovered.Entries[(int)(index - recovered.Base.Index - 1)].Term;
-            Require(before.Contains(index, term), $"{node.Name} starts with an entry {index} of term {term}, but made another entry durable");
+            Require(
+                before.Contains(index, term), $"{node.Name} starts with an entry {index} of term {term}, but made another entry durable");
         }
     }
 }

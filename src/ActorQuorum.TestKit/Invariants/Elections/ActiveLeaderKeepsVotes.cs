@@ -19,7 +19,8 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
         var core = node.Core;
         switch (input)
         {
-            case Received(AppendEntries or Heartbeat) received when received.Message.Term == core.Term && received.Message.From == core.Leader:
+            case Received(AppendEntries or Heartbeat) received
+                when received.Message.Term == core.Term && received.Message.From == core.Leader:
                 _lastLeaderContact[node.Number] = (core.Term, now);
                 break;
 
@@ -47,7 +48,8 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 
     private bool HasActiveLeader(SimulatedNode node, TimeSpan now) =>
         node.Core.Role == Role.Leader
-        || (_lastLeaderContact.TryGetValue(node.Number, out var last) && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
+        || (_lastLeaderContact.TryGetValue(node.Number, out var last)
+            && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
 
     private static bool IsGrant(RaftMessage message) => message is RequestVoteReply { IsPreVote: true, IsGranted: true };
 }

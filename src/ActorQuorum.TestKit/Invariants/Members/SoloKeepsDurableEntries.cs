@@ -28,7 +28,9 @@ internal sealed class SoloKeepsDurableEntries(
         Require(
             !clusterIds.Contains(node.ClusterId),
             $"{node.Name} went solo with the cluster id {node.ClusterId:x16}, which another cluster has");
-        Require(recovered.State.Term > recordedLog.State.Term, $"{node.Name} knew term {recordedLog.State.Term} but went solo with term {recovered.State.Term}");
+        Require(
+            recovered.State.Term > recordedLog.State.Term,
+            $"{node.Name} knew term {recordedLog.State.Term} but went solo with term {recovered.State.Term}");
 
         // A snapshot that was being installed has replaced a conflicting log.
         var last = recordedLog.Contains(snapshot.Index, snapshot.Term) ? recordedLog.GuaranteedIndex : snapshot.Index;

@@ -22,7 +22,8 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 
             // An accepted epoch still counts if the member leaves later.
             if (!hasAccepted
-                && (cluster.HasSaidGoodbye(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting) || HasLeft(entry)))
+                && (cluster.HasSaidGoodbye(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting)
+                    || HasLeft(entry)))
             {
                 continue;
             }
@@ -51,5 +52,6 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
         _latest[memberId] = voter.StoredEpoch;
     }
 
-    private static bool IsInOtherFormation(VotingEpoch stored, VotingEpoch acting) => !stored.IsNone && stored.Formation != acting.Formation;
+    private static bool IsInOtherFormation(VotingEpoch stored, VotingEpoch acting) =>
+        !stored.IsNone && stored.Formation != acting.Formation;
 }

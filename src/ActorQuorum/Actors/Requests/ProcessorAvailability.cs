@@ -13,7 +13,7 @@ namespace ActorQuorum.Actors.Requests;
 /// that has been silent for an election timeout does not delay commands.
 /// </remarks>
 /// <param name="localProcessors">This node's processors. If empty, all processor commands are refused and no member is polled.</param>
-/// <param name="electionTimeout">The election timeout. A silent member counts as reachable for this long, and has this long to reply.</param>
+/// <param name="electionTimeout">How long a silent member counts as reachable, and how long it has to reply.</param>
 /// <param name="ask">Sends a request with the given number, and returns whether it was sent.</param>
 /// <param name="firstNumber">The first request number of this process.</param>
 /// <param name="log">Logs missing processors.</param>
@@ -119,7 +119,8 @@ internal sealed class ProcessorAvailability(
     private CommandSupport GetSupport(ProcessorState state, string processor, TimeSpan now)
     {
         if (state.IsUnreachable(now, electionTimeout)) return CommandSupport.Unreachable;
-        if (state.Names is { } names) return ProcessorSet.Contains(names, processor) ? CommandSupport.Supported : CommandSupport.Unsupported;
+        if (state.Names is { } names)
+            return ProcessorSet.Contains(names, processor) ? CommandSupport.Supported : CommandSupport.Unsupported;
         return now - state.Since < electionTimeout ? CommandSupport.Pending : CommandSupport.NoAnswer;
     }
 
@@ -133,7 +134,8 @@ internal sealed class ProcessorAvailability(
 
     private bool Ask(MemberId member, ProcessorState state, TimeSpan now)
     {
-        state.NextRequestAt = now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : RepeatPeriod);
+        state.NextRequestAt =
+            now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : RepeatPeriod);
         return ask(member, state.Number);
     }
 

@@ -22,7 +22,8 @@ internal sealed partial class SnapshotActor
     private TimeSpan _waitingSince;
     private TimeSpan _nextRoomCheck;
 
-    private int ExportedSnapshotCount => _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_draft is { Exports.Count: > 0 } ? 1 : 0);
+    private int ExportedSnapshotCount =>
+        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_draft is { Exports.Count: > 0 } ? 1 : 0);
 
     private void OnExport(ExportRequest request)
     {
@@ -36,7 +37,8 @@ internal sealed partial class SnapshotActor
 
         if (_waiting.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
         {
-            request.Failed(QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {_node.Name} are being read; retry later");
+            request.Failed(
+                QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {_node.Name} are being read; retry later");
             return;
         }
 

@@ -53,7 +53,8 @@ internal static class AkkaSection
 
             var isObject = Reference.GetValue(fullPath).IsObject();
             if (field.Value is HoconObject inner) CheckObject(fullPath, field, inner, isObject);
-            else if (isObject) throw field.KeyOrigin.Error($"{fullPath} must be an object, {key} {{ … }}, but is {field.Value.Describe()}.");
+            else if (isObject)
+                throw field.KeyOrigin.Error($"{fullPath} must be an object, {key} {{ … }}, but is {field.Value.Describe()}.");
         }
     }
 

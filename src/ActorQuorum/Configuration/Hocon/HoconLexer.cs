@@ -75,7 +75,8 @@ internal sealed class HoconLexer(string text, string file)
 
     // Whether a '+' belongs to a number such as 1e+5. Everywhere else it is a reserved character.
     private bool IsExponentSign(int start) =>
-        text[_index] == '+' && _index - start >= 2 && text[_index - 1] is 'e' or 'E' && (char.IsAsciiDigit(text[start]) || text[start] == '-')
+        text[_index] == '+' && _index - start >= 2 && text[_index - 1] is 'e' or 'E'
+        && (char.IsAsciiDigit(text[start]) || text[start] == '-')
         && _index + 1 < text.Length && char.IsAsciiDigit(text[_index + 1]);
 
     private string ReadString() => StartsWith("\"\"\"") ? ReadTripleQuoted() : ReadQuoted();

@@ -17,7 +17,8 @@ internal static class UnknownKeyCheck
         {
             var full = Join(path, key);
             if (!reference.Fields.TryGetValue(key, out var known))
-                throw field.KeyOrigin.Error(FormatError(full, path, reference.Fields.Keys, [.. GetPaths("", ReferenceConfiguration.Values)]));
+                throw field.KeyOrigin.Error(
+                    FormatError(full, path, reference.Fields.Keys, [.. GetPaths("", ReferenceConfiguration.Values)]));
             if (field.Value is not HoconObject inner) continue;
             if (full == Members) CheckMembers(inner);
             else if (known.Value is HoconObject innerReference) Check(full, inner, innerReference);

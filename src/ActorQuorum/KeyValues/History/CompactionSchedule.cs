@@ -24,7 +24,8 @@ internal sealed class CompactionSchedule(CompactionOptions options)
     {
         if (options.MaxAge is { } maxAge) UpdateSamples(now, revision, maxAge);
         var due = _expiredRevision;
-        if (options.MaxRevisions is { } maxRevisions && revision - Math.Max(compacted, FirstRevision) > maxRevisions + (maxRevisions / Steps))
+        if (options.MaxRevisions is { } maxRevisions
+            && revision - Math.Max(compacted, FirstRevision) > maxRevisions + (maxRevisions / Steps))
             due = Math.Max(due, revision - maxRevisions);
         return due > Math.Max(compacted, FirstRevision) ? due : null;
     }

@@ -60,7 +60,9 @@ internal static class KeyRemoval
         {
             writableBranch.RemoveAt(at);
         }
-        else if (child.Node.Count < MergeThreshold && (at == 0 || !TryMerge(writableBranch, at - 1, edition)) && at + 1 < writableBranch.Count)
+        else if (child.Node.Count < MergeThreshold
+            && (at == 0 || !TryMerge(writableBranch, at - 1, edition))
+            && at + 1 < writableBranch.Count)
         {
             TryMerge(writableBranch, at, edition);
         }

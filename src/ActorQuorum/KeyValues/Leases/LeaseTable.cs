@@ -45,8 +45,10 @@ internal sealed class LeaseTable
     public LeaseTable Move(byte[] key, long from, long to)
     {
         var leases = _leases;
-        if (from != 0 && leases.TryGetValue(from, out var oldLease)) leases = leases.SetItem(from, oldLease with { Keys = oldLease.Keys.Remove(key) });
-        if (to != 0 && leases.TryGetValue(to, out var newLease)) leases = leases.SetItem(to, newLease with { Keys = newLease.Keys.Add(key) });
+        if (from != 0 && leases.TryGetValue(from, out var oldLease))
+            leases = leases.SetItem(from, oldLease with { Keys = oldLease.Keys.Remove(key) });
+        if (to != 0 && leases.TryGetValue(to, out var newLease))
+            leases = leases.SetItem(to, newLease with { Keys = newLease.Keys.Add(key) });
         return new(leases);
     }
 

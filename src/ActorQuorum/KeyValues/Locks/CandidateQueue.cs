@@ -23,7 +23,8 @@ internal sealed class CandidateQueue(QuorumStore store)
         var (position, revision) = (joined.Position, joined.Revision);
         while (true)
         {
-            if (position is null) (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).ConfigureAwait(false);
+            if (position is null)
+                (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).ConfigureAwait(false);
             if (!candidate.TryReadPosition(position, out var predecessor)) return null;
             if (predecessor is null) return revision;
             await WaitForEitherDeleteAsync(predecessor, candidate.Key, revision, cancellationToken).ConfigureAwait(false);
@@ -31,12 +32,15 @@ internal sealed class CandidateQueue(QuorumStore store)
         }
     }
 
-    private async Task WaitForEitherDeleteAsync(ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
+    private async Task WaitForEitherDeleteAsync(
+        ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            var completed = await Task.WhenAny(WaitForDeleteAsync(firstKey, afterRevision, cancellation.Token), WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token))
+            var completed = await Task.WhenAny(
+                    WaitForDeleteAsync(firstKey, afterRevision, cancellation.Token),
+                    WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token))
                 .ConfigureAwait(false);
             await completed.ConfigureAwait(false);
         }

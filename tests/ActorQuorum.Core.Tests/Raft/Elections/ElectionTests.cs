@@ -196,7 +196,8 @@ public sealed class ElectionTests
     [Fact]
     public void A_reply_with_a_higher_term_makes_a_leader_step_down()
     {
-        foreach (var message in new Func<Peer, RaftMessage>[] { p => p.Acknowledges(9, 0), p => p.Confirms(9, 0), p => p.Refuses(9, 1, 0, 0) })
+        Func<Peer, RaftMessage>[] messages = [p => p.Acknowledges(9, 0), p => p.Confirms(9, 0), p => p.Refuses(9, 1, 0, 0)];
+        foreach (var message in messages)
         {
             var node = CoreCluster.Of(3)[1];
             Candidates.MakeLeader(node);

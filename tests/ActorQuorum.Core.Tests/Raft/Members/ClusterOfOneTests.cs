@@ -110,6 +110,7 @@ public sealed class ClusterOfOneTests
     /// <summary>Member 1 of three, whose log ends with a joint configuration followed by one more entry.</summary>
     private static CoreNode WithTail(HardState state) => CoreCluster.From(3, _ => new(state,
     [
-        CreateConfigEntry(1, 1, new(CoreCluster.View(3))), Logs.CreateEntry(2, 2), CreateConfigEntry(3, 2, Joint([1, 2, 3], [1, 2, 3, 4, 5])), Logs.CreateEntry(4, 3),
+        CreateConfigEntry(1, 1, new(CoreCluster.View(3))), Logs.CreateEntry(2, 2),
+        CreateConfigEntry(3, 2, Joint([1, 2, 3], [1, 2, 3, 4, 5])), Logs.CreateEntry(4, 3),
     ]))[1];
 }

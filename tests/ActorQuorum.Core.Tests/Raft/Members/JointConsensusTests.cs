@@ -327,7 +327,8 @@ public sealed class JointConsensusTests
     /// <summary>Member 1 of five. Its log has one configuration.</summary>
     private static CoreNode CreateNode(Membership membership, long term)
     {
-        var cluster = CoreCluster.From(5, n => new(new(term, MemberId.None, true, CoreCluster.View(3)), [CreateConfigEntry(1, term, membership)]));
+        var cluster = CoreCluster.From(
+            5, n => new(new(term, MemberId.None, true, CoreCluster.View(3)), [CreateConfigEntry(1, term, membership)]));
         return cluster[1];
     }
 

@@ -183,7 +183,11 @@ public sealed class SnapshotTests
         var state = new HardState(1, MemberId.None, true, CoreCluster.View(3));
         var node = CoreCluster.From(3, _ => new(
             state,
-            [CreateConfigEntry(5, 1, new(CoreCluster.View(2))), CreateConfigEntry(6, 1, new(CoreCluster.View(3))), CreateConfigEntry(7, 1, new(CoreCluster.View(1)))])
+            [
+                CreateConfigEntry(5, 1, new(CoreCluster.View(2))),
+                CreateConfigEntry(6, 1, new(CoreCluster.View(3))),
+                CreateConfigEntry(7, 1, new(CoreCluster.View(1))),
+            ])
         {
             Base = new(4, 1, false), Snapshot = new(6, 1, new(CoreCluster.View(3)), CoreCluster.View(3)),
         })[1];

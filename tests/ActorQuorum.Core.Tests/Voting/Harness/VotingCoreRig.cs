@@ -56,7 +56,8 @@ internal sealed class VotingCoreRig(VotingOptions options)
 
     public Roster CreateRoster(RosterStamp stamp, params VotingMember[] members) => new(
         stamp,
-        [.. members.OrderBy(member => member.Id).Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.LastSentSequence : 0))],
+        [.. members.OrderBy(member => member.Id)
+            .Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.LastSentSequence : 0))],
         []);
 
     /// <summary>Finishes all disk writes.</summary>

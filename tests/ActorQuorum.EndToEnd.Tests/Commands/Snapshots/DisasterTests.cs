@@ -24,7 +24,8 @@ public sealed class DisasterTests
         var addResult = await CliProcess.RunAsync("member", "add", ToMemberArgument(other), "--endpoints", survivor.ClientAddress);
         addResult.ExitCode.ShouldBe(0, $"{addResult}\n{cluster.Describe()}");
         var joinWithoutReset = await CliProcess.RunAsync("run", "-c", other.ConfigFile, "--join", survivor.ClientAddress);
-        (joinWithoutReset.ExitCode, joinWithoutReset.Errors.Contains("aq reset", StringComparison.Ordinal)).ShouldBe((1, true), joinWithoutReset.ToString());
+        (joinWithoutReset.ExitCode, joinWithoutReset.Errors.Contains("aq reset", StringComparison.Ordinal))
+            .ShouldBe((1, true), joinWithoutReset.ToString());
         await AssertSucceedsAsync("reset", "-c", other.ConfigFile, "--yes");
 
         // Without --join, a reset node waits and prints what to do.

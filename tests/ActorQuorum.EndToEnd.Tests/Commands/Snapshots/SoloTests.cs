@@ -42,7 +42,8 @@ public sealed class SoloTests
 
         // The old cluster removes the node and then adds it as a new member.
         await AssertSucceedsAsync("member", "remove", node.Name, "--endpoints", others[0].ClientAddress);
-        await AssertSucceedsAsync("member", "add", $"{node.Name}={node.PeerAddress},{node.ClientAddress}", "--endpoints", others[0].ClientAddress);
+        await AssertSucceedsAsync(
+            "member", "add", $"{node.Name}={node.PeerAddress},{node.ClientAddress}", "--endpoints", others[0].ClientAddress);
         await AssertSucceedsAsync("reset", "-c", node.ConfigFile, "--yes");
         await Eventually.HoldsAsync(
             "the node is a voter again",

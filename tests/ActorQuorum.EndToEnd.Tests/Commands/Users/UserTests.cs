@@ -35,7 +35,8 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         {
             await AssertPrintsAsync("OK", "put", "shop/color", "red", "--user", Alice, "--endpoints", node.ClientAddress);
             await AssertPrintsAsync("shop/color\nred", "get", "shop/color", "--user", Alice, "--endpoints", node.ClientAddress);
-            await AssertFailsAsync("etcdserver: permission denied", "put", "settings", "x", "--user", Alice, "--endpoints", node.ClientAddress);
+            await AssertFailsAsync(
+                "etcdserver: permission denied", "put", "settings", "x", "--user", Alice, "--endpoints", node.ClientAddress);
             await AssertFailsAsync("etcdserver: permission denied", "compact", "2", "--user", Alice, "--endpoints", node.ClientAddress);
         }
 

@@ -61,7 +61,8 @@ internal static class RandomHistories
         from after in Gen.Choose(0, 12)
         from lost in Gen.Choose(0, 99)
         from errorSeed in Gen.Choose(0, 2)
-        select new RandomOperation(CreateInput(kind, value, expected), call, call + before, call + before + after, lost < lostPercent, errorSeed);
+        select new RandomOperation(
+            CreateInput(kind, value, expected), call, call + before, call + before + after, lost < lostPercent, errorSeed);
 
     private static RegisterInput CreateInput(RegisterOperation kind, int value, int expected) => kind switch
     {

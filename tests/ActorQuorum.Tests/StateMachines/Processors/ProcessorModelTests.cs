@@ -41,15 +41,16 @@ public sealed class ProcessorModelTests
     private static string Key(int number) => $"k{number}";
 
     /// <summary>Commands: "p3=x" puts, "d3" deletes, "g3" gets, "r3-7" reads a range, "c" counts, "!" throws.</summary>
-    private static string CreateScript(Random random) => string.Join(' ', Enumerable.Range(0, random.Next(1, 9)).Select(_ => random.Next(12) switch
-    {
-        < 4 => $"p{random.Next(12)}={random.Next(100)}",
-        < 7 => $"d{random.Next(12)}",
-        7 => $"g{random.Next(12)}",
-        8 or 9 => $"r{random.Next(12)}-{random.Next(12)}",
-        10 => "c",
-        _ => random.Next(3) == 0 ? "!" : "c",
-    }));
+    private static string CreateScript(Random random) =>
+        string.Join(' ', Enumerable.Range(0, random.Next(1, 9)).Select(_ => random.Next(12) switch
+        {
+            < 4 => $"p{random.Next(12)}={random.Next(100)}",
+            < 7 => $"d{random.Next(12)}",
+            7 => $"g{random.Next(12)}",
+            8 or 9 => $"r{random.Next(12)}-{random.Next(12)}",
+            10 => "c",
+            _ => random.Next(3) == 0 ? "!" : "c",
+        }));
 
     private static Bytes RunScript(ProcessorTransaction store, Bytes payload)
     {

@@ -63,7 +63,8 @@ internal static class Txns
         ResponseOp.ResponseOneofCase.ResponsePut =>
             $"put@{part.ResponsePut.Header.Revision}{(part.ResponsePut.PrevKv is { } previous ? FormatResponse([previous]) : "")}",
         ResponseOp.ResponseOneofCase.ResponseDeleteRange =>
-            $"del@{part.ResponseDeleteRange.Header.Revision} {part.ResponseDeleteRange.Deleted}{FormatResponse(part.ResponseDeleteRange.PrevKvs)}",
+            $"del@{part.ResponseDeleteRange.Header.Revision} {part.ResponseDeleteRange.Deleted}"
+            + $"{FormatResponse(part.ResponseDeleteRange.PrevKvs)}",
         ResponseOp.ResponseOneofCase.ResponseTxn => $"txn@{part.ResponseTxn.Header.Revision} ({FormatResponse(part.ResponseTxn)})",
         _ => "nothing",
     };
