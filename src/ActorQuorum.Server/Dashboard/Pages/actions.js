@@ -5,12 +5,12 @@ import {explain, isDenied} from './errors.js';
 
 /** Makes a member the leader. Only the leader can do this, so the pages of other nodes link to its page. */
 export function handOver(member, leader, isHere) {
-  const name = nameOf(member);
+  const name = memberName(member);
   if (!isHere) {
-    const text = `Only the leader can hand over its leadership. Open the page of ${nameOf(leader)}, and try again there.`;
+    const text = `Only the leader can hand over its leadership. Open the page of ${memberName(leader)}, and try again there.`;
     return confirm(`Make ${name} the leader?`, text, {
-      label: leader.client ? `Open the page of ${nameOf(leader)}` : 'Close',
-      run: () => leader.client && location.assign(pageOf(leader)),
+      label: leader.client ? `Open the page of ${memberName(leader)}` : 'Close',
+      run: () => leader.client && location.assign(memberPageUrl(leader)),
     });
   }
 
@@ -21,7 +21,7 @@ export function handOver(member, leader, isHere) {
 }
 
 export function removeMember(member) {
-  return confirm(`Remove ${nameOf(member)} from the cluster?`, 'Its process keeps running, but refuses requests. Stop it afterwards.', {
+  return confirm(`Remove ${memberName(member)} from the cluster?`, 'Its process keeps running, but refuses requests. Stop it afterwards.', {
     label: 'Remove',
     danger: true,
     run: () => administrate('v3/cluster/member/remove', {ID: member.id}),
@@ -55,7 +55,7 @@ export function compact(revision) {
 }
 
 export function takeSnapshot(node) {
-  const ending = new AbortController();
+  const cancellation = new AbortController();
   const progress = element('progress', {max: 1, hidden: true});
   return confirm('Save a snapshot?', [
     element('p', null, 'The file contains all keys, leases and users, as this node has them. Keep it safe.'),
@@ -72,19 +72,19 @@ export function takeSnapshot(node) {
         read += bytes.length;
         left = Number(piece.remaining_bytes ?? 0);
         progress.value = read / (read + left);
-      }, ending.signal));
-      if (ending.signal.aborted) return;
+      }, cancellation.signal));
+      if (cancellation.signal.aborted) return;
       if (read === 0 || left > 0) throw new ApiError('The download ended too early. Try again.', 0);
       save(new Blob(pieces), `${node}-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.snap`);
     },
-  }).finally(() => ending.abort());
+  }).finally(() => cancellation.abort());
 }
 
 /** The name of a member, or its id while it has not started. */
-export const nameOf = member => member.name || member.id;
+export const memberName = member => member.name || member.id;
 
 /** The address of another node's page. */
-export const pageOf = member => `${location.protocol}//${member.client}${location.pathname}`;
+export const memberPageUrl = member => `${location.protocol}//${member.client}${location.pathname}`;
 
 const administrate = (path, body) => inPlainWords(() => call(path, body));
 

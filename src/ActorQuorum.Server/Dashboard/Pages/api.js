@@ -39,7 +39,7 @@ export async function stream(path, body, onDocument, signal) {
     await withUser(async () => {
       const response = await post(path, body, signal);
       if (!response.ok) await read(response);
-      for await (const line of linesOf(response.body)) {
+      for await (const line of createLines(response.body)) {
         const {result, error} = JSON.parse(line);
         if (error) throw new ApiError(error.message, error.grpc_code);
         await onDocument(result);
@@ -72,7 +72,7 @@ export function fromBase64(text) {
 }
 
 /** Returns bytes as text, or null if they are not text. */
-export function textOf(bytes) {
+export function decodeText(bytes) {
   try {
     const text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(bytes);
     return /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/.test(text) ? null : text;
@@ -110,7 +110,7 @@ async function read(response) {
   return answer;
 }
 
-async function* linesOf(body) {
+async function* createLines(body) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let pieces = [];
   try {

@@ -15,15 +15,15 @@ let opened = 0;
 
 /** Opens a page: go('keys', {prefix: 'a'}). Parameters that are null or empty are left out. */
 export function go(route, parameters) {
-  location.hash = hashOf(route, parameters);
+  location.hash = formatHash(route, parameters);
 }
 
 /** Updates the parameters in the URL without reloading the page. */
 export function keepAddress(parameters) {
-  history.replaceState(null, '', hashOf(read().route, parameters));
+  history.replaceState(null, '', formatHash(read().route, parameters));
 }
 
-function hashOf(route, parameters) {
+function formatHash(route, parameters) {
   const given = Object.entries(parameters ?? {}).filter(([, value]) => value !== null && value !== undefined && value !== '');
   const query = new URLSearchParams(given).toString();
   return `#/${route}${query && `?${query}`}`;

@@ -1,14 +1,14 @@
 // The first screen: whether the cluster is healthy, and what to do if not.
 import {ApiError, isLoggingIn, stream, unauthenticated} from './api.js';
-import {addMember, compact, handOver, nameOf, pageOf, removeMember, takeSnapshot} from './actions.js';
+import {addMember, compact, handOver, memberName, memberPageUrl, removeMember, takeSnapshot} from './actions.js';
 import {element, fill, patch, svg} from './dom.js';
 import {pause} from './live.js';
 
 const retryMs = 1000;
 const silenceSeconds = 10;
-const mostRates = 120;
+const maxRates = 120;
 
-const moods = {HEALTH_GOOD: 'good', HEALTH_IMPAIRED: 'warn', HEALTH_BAD: 'bad'};
+const healthClasses = {HEALTH_GOOD: 'good', HEALTH_IMPAIRED: 'warn', HEALTH_BAD: 'bad'};
 
 /** Shows the cluster in `root`. Returns a function that closes it. */
 export function open(root) {
@@ -24,14 +24,14 @@ export function open(root) {
   function show(next) {
     overview = next;
     if ('requests_per_second' in next) rates.push(next.requests_per_second);
-    if (rates.length > mostRates) rates.shift();
-    patch(parts.health, healthOf(next));
-    patch(parts.numbers, numbersOf(next, rates));
-    patch(parts.members, membersOf(next));
-    patch(parts.elections, electionsOf(next));
+    if (rates.length > maxRates) rates.shift();
+    patch(parts.health, renderHealth(next));
+    patch(parts.numbers, renderNumbers(next, rates));
+    patch(parts.members, renderMembers(next));
+    patch(parts.elections, renderElections(next));
   }
 
-  fill(parts.actions, actionsOf());
+  fill(parts.actions, renderActions());
   root.addEventListener('click', event => {
     const button = event.target.closest('button[data-action]');
     if (button?.dataset.action === 'log-in') followIfVisible();
@@ -44,7 +44,7 @@ export function open(root) {
         await readOverviews(show, signal);
       } catch (error) {
         if (signal.aborted) return;
-        patch(parts.health, lostOf(error, overview));
+        patch(parts.health, renderConnectionError(error, overview));
         if (error.code === unauthenticated) return;
       }
 
@@ -91,7 +91,7 @@ async function readOverviews(onOverview, signal) {
 }
 
 function act({action, id}, overview) {
-  const find = wanted => (overview.members ?? []).find(member => member.id === wanted);
+  const find = memberId => (overview.members ?? []).find(member => member.id === memberId);
   const self = find(overview.node);
   switch (action) {
     case 'lead': return handOver(find(id), find(overview.leader), overview.leader === overview.node);
@@ -107,16 +107,16 @@ const part = name => element('section', {class: name});
 /** Screen readers read each new headline, but not the numbers below it, which change every second. */
 const headline = (mood, text) => element('h1', {class: mood, 'aria-live': 'polite'}, text);
 
-function healthOf(overview) {
+function renderHealth(overview) {
   return [
-    headline(moods[overview.health] ?? 'warn', overview.headline),
+    headline(healthClasses[overview.health] ?? 'warn', overview.headline),
     element('p', null, overview.explanation),
     overview.notices && element('ul', {class: 'notices'}, overview.notices.map(notice =>
-      element('li', {class: moods[notice.severity]}, element('strong', null, notice.problem), ' ', notice.remedy))),
+      element('li', {class: healthClasses[notice.severity]}, element('strong', null, notice.problem), ' ', notice.remedy))),
   ];
 }
 
-function lostOf(error, overview) {
+function renderConnectionError(error, overview) {
   if (error.code === unauthenticated)
     return [headline('warn', 'Log in to see this cluster'), element('button', {class: 'primary', 'data-action': 'log-in'}, 'Log in')];
   const isRefused = error.code > 0;
@@ -130,10 +130,10 @@ function lostOf(error, overview) {
   ];
 }
 
-function numbersOf(overview, rates) {
+function renderNumbers(overview, rates) {
   const leader = (overview.members ?? []).find(member => member.id === overview.leader);
   return [
-    number('Leader', leader ? nameOf(leader) : 'none',
+    number('Leader', leader ? memberName(leader) : 'none',
       `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
     number('Requests', 'requests_per_second' in overview ? `${count(overview.requests_per_second)}/s` : '–', sparkline(rates)),
     number('Write time (p99)', milliseconds(overview.write_p99_ms)),
@@ -147,15 +147,15 @@ const number = (name, value, detail) =>
 
 function sparkline(rates) {
   if (rates.length < 2) return null;
-  const most = Math.max(...rates, 1);
-  const points = rates.map((rate, i) => `${(i * 100 / (rates.length - 1)).toFixed(1)},${(20 - rate * 19 / most).toFixed(1)}`);
+  const max = Math.max(...rates, 1);
+  const points = rates.map((rate, i) => `${(i * 100 / (rates.length - 1)).toFixed(1)},${(20 - rate * 19 / max).toFixed(1)}`);
   return svg('svg', {class: 'sparkline', viewBox: '0 0 100 21', preserveAspectRatio: 'none', 'aria-hidden': 'true'}, 
     svg('polygon', {points: `0,21 ${points.join(' ')} 100,21`}), svg('polyline', {points: points.join(' ')}));
 }
 
 const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'Up for', 'Version'];
 
-function membersOf(overview) {
+function renderMembers(overview) {
   const members = overview.members ?? [];
   return [
     element('h2', null, 'Members'),
@@ -164,12 +164,12 @@ function membersOf(overview) {
         ['Name', 'Role'].map(title => element('th', {scope: 'col'}, title)),
         columns.map(title => element('th', {scope: 'col', class: 'number'}, title)),
         element('th', {scope: 'col'}, element('span', {class: 'hidden'}, 'Actions')))),
-      element('tbody', null, members.map(member => rowOf(member, overview))))),
+      element('tbody', null, members.map(member => renderRow(member, overview))))),
   ];
 }
 
-function rowOf(member, overview) {
-  const name = nameOf(member);
+function renderRow(member, overview) {
+  const name = memberName(member);
   const tag = {leader: 'accent', unreachable: 'bad', silent: 'bad', candidate: 'warn'}[member.role];
 
   // The members respond at slightly different times, so under load some always appear to lag a little.
@@ -198,11 +198,11 @@ function rowOf(member, overview) {
 
 /** Links to the page of another node. Nodes without a client address have none. */
 function linkTo(member) {
-  const name = nameOf(member);
-  return member.client ? element('a', {href: pageOf(member)}, name) : name;
+  const name = memberName(member);
+  return member.client ? element('a', {href: memberPageUrl(member)}, name) : name;
 }
 
-function electionsOf(overview) {
+function renderElections(overview) {
   const elections = overview.elections ?? [];
   return [
     element('h2', null, 'Elections'),
@@ -216,7 +216,7 @@ function electionsOf(overview) {
   ];
 }
 
-const actionsOf = () => [
+const renderActions = () => [
   element('button', {'data-action': 'add'}, 'Add a member'),
   element('button', {'data-action': 'snapshot'}, 'Save a snapshot'),
   element('button', {'data-action': 'compact'}, 'Compact'),

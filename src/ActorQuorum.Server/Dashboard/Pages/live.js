@@ -2,9 +2,9 @@
 import {stream} from './api.js';
 import {explain} from './errors.js';
 
-const mostEvents = 300;
+const maxEvents = 300;
 const second = 1000;
-const calm = matchMedia('(prefers-reduced-motion: reduce)');
+const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
 /**
  * Calls `turn` repeatedly until the signal is aborted.
@@ -14,13 +14,13 @@ export async function repeat(turn, signal) {
   while (!signal.aborted) {
     const hidden = new AbortController();
     const check = () => document.hidden && hidden.abort();
-    const ending = AbortSignal.any([signal, hidden.signal]);
+    const cancellation = AbortSignal.any([signal, hidden.signal]);
     document.addEventListener('visibilitychange', check);
     check();
     try {
-      if (!ending.aborted) await pause(await turn(ending) * second, ending);
+      if (!cancellation.aborted) await pause(await turn(cancellation) * second, cancellation);
     } catch (error) {
-      if (!ending.aborted) throw error;
+      if (!cancellation.aborted) throw error;
     } finally {
       document.removeEventListener('visibilitychange', check);
     }
@@ -42,7 +42,7 @@ export async function watch(range, onEvents, signal) {
       const now = performance.now();
       if (now - since > second) [since, events] = [now, 0];
       events += result.events?.length ?? 0;
-      if (events > mostEvents) busy.abort();
+      if (events > maxEvents) busy.abort();
       else if (result.events) onEvents(result.events);
     }, AbortSignal.any([signal, busy.signal]));
   } catch (error) {
@@ -56,7 +56,7 @@ export async function watch(range, onEvents, signal) {
 export function mark(node) {
   node.animate(
     [{backgroundColor: 'var(--changed)'}, {backgroundColor: 'transparent'}],
-    {duration: 2500, easing: calm.matches ? 'steps(1, end)' : 'ease-in'});
+    {duration: 2500, easing: reducedMotion.matches ? 'steps(1, end)' : 'ease-in'});
 }
 
 /** Waits until the time has elapsed or the signal is aborted. */
@@ -74,14 +74,14 @@ export function pause(milliseconds, signal) {
 
 function untilVisible(signal) {
   return new Promise(resolve => {
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const check = () => {
       if (document.hidden && !signal.aborted) return;
-      ending.abort();
+      cancellation.abort();
       resolve();
     };
-    document.addEventListener('visibilitychange', check, {signal: ending.signal});
-    signal.addEventListener('abort', check, {signal: ending.signal});
+    document.addEventListener('visibilitychange', check, {signal: cancellation.signal});
+    signal.addEventListener('abort', check, {signal: cancellation.signal});
     check();
   });
 }

@@ -1,6 +1,6 @@
 // The dialogs that create, change and delete a key. They never overwrite a change that the user has not seen.
 import {confirm, element, fill} from '../dom.js';
-import {keyOf, nameNodes} from './names.js';
+import {toKey, nameNodes} from './names.js';
 import {deleteKey, saveKey} from './store.js';
 import {editable, valueNode} from './values.js';
 
@@ -17,7 +17,7 @@ export function editKey(entry, start) {
 export async function createKey(folder) {
   const name = element('input', {required: true, autofocus: true, autocomplete: 'off', spellcheck: 'false'});
   const field = valueField('');
-  const key = () => folder + keyOf(name.value);
+  const key = () => folder + toKey(name.value);
   const isCreated = await confirm('New key', [
     element('label', null, element('span', null, 'Name', folder && [' in ', element('span', {class: 'mono'}, nameNodes(folder))]), name),
     field.nodes,

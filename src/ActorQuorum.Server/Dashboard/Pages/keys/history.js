@@ -5,7 +5,7 @@ import {readKey} from './store.js';
 import {preview, valueNode} from './values.js';
 
 const stepVersions = 10;
-const mostVersions = 100;
+const maxVersions = 100;
 const stepBytes = 2 << 20;
 
 /**
@@ -13,7 +13,7 @@ const stepBytes = 2 << 20;
  * @param restore Called with the version that the user wants to restore.
  * @returns {node, start}: call `start` with the current entry whenever the key changes.
  */
-export function historyOf(key, restore, signal) {
+export function createKeyHistory(key, restore, signal) {
   const versions = element('ol', {class: 'versions'});
   const note = element('p', {class: 'muted', role: 'status'});
   const more = element('button', {onclick: readMore}, 'Show older versions');
@@ -25,7 +25,7 @@ export function historyOf(key, restore, signal) {
     node,
     start(entry) {
       // If the list is open, add the replaced version at the top. Close a long list instead, so that it does not grow forever.
-      if (node.open && entry.created === current.created && versions.childElementCount < mostVersions)
+      if (node.open && entry.created === current.created && versions.childElementCount < maxVersions)
         versions.prepend(versionNode(current));
       else [last, node.open] = [entry, false];
       current = entry;

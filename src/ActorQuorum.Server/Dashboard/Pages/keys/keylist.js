@@ -1,7 +1,7 @@
 // The table of keys and folders. A row stays in place when it changes, so it can be read and keeps the focus.
 import {element, fill} from '../dom.js';
 import {mark} from '../live.js';
-import {addressOf, nameNodes} from './names.js';
+import {pageAddress, nameNodes} from './names.js';
 import {preview} from './values.js';
 
 export const keysText = number => number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`;
@@ -11,10 +11,10 @@ const goneFor = 1500;
 /**
  * Creates the table.
  * @param folder The folder that the rows are in.
- * @param linkOf Returns the address that opens a key.
+ * @param keyAddress Returns the address that opens a key.
  * @param open Called with the key that the user selects.
  */
-export function keyList(folder, linkOf, open) {
+export function keyList(folder, keyAddress, open) {
   const rows = new Map();
   const body = element('tbody', {onkeydown: moveFocus});
   const table = element('table', {class: 'keylist'},
@@ -41,8 +41,9 @@ export function keyList(folder, linkOf, open) {
     const [value, number] = [element('td'), element('td', {class: 'number muted'})];
     const name = nameNodes(entry.key.slice(folder.length));
     const link = entry.isFolder
-      ? element('a', {href: addressOf('keys', {prefix: entry.key})}, name)
-      : element('a', {href: linkOf(entry.key), onclick: event => openHere(event, entry.key)}, name.length === 0 ? '(empty name)' : name);
+      ? element('a', {href: pageAddress('keys', {prefix: entry.key})}, name)
+      : element('a', {href: keyAddress(entry.key), onclick: event => openHere(event, entry.key)},
+        name.length === 0 ? '(empty name)' : name);
     const node = element('tr', {'data-key': entry.key}, element('th', {scope: 'row'}, link), value, number);
     const row = {node, link, value, number};
     let next = null;

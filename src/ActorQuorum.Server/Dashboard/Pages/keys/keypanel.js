@@ -1,11 +1,11 @@
 // Shows one key: its value, metadata and history.
 import {element, fill} from '../dom.js';
 import {editKey, removeKey} from './editing.js';
-import {historyOf} from './history.js';
+import {createKeyHistory} from './history.js';
 import {mark} from '../live.js';
 import {nameNodes} from './names.js';
 import {readKey} from './store.js';
-import {sizeOf, sizeText, valueNode} from './values.js';
+import {decodedSize, sizeText, valueNode} from './values.js';
 
 /**
  * Shows a key in `panel`.
@@ -19,7 +19,7 @@ export function showKey(panel, key, close, signal) {
   const again = element('button', {hidden: true, onclick: load}, 'Try again');
   const value = element('div', {class: 'content'});
   const facts = element('dl', {class: 'facts'});
-  const history = historyOf(key, old => change(editKey(shown, old.value)), signal);
+  const history = createKeyHistory(key, old => change(editKey(shown, old.value)), signal);
   const content = element('div', {class: 'content', hidden: true},
     element('div', {class: 'toolbar'},
       element('button', {class: 'primary', onclick: () => change(editKey(shown))}, 'Edit'),
@@ -57,7 +57,7 @@ export function showKey(panel, key, close, signal) {
     if (!entry) return;
     fill(value, valueNode(entry.value));
     fill(facts,
-      fact('Size', sizeText(sizeOf(entry.value))),
+      fact('Size', sizeText(decodedSize(entry.value))),
       fact('Changed', `revision ${entry.revision}`),
       fact('Created', `revision ${entry.created}`),
       fact('Written', entry.version === 1 ? 'once' : `${entry.version.toLocaleString('en')} times since it was created`),

@@ -6,16 +6,16 @@ import {isDenied, retryAfter} from '../errors.js';
 import {showKey} from './keypanel.js';
 import {keyList, keysText} from './keylist.js';
 import {repeat, watch} from '../live.js';
-import {addressOf, endOf, folderBelow, foldersOf, fromParameter, keyOf, keyText, nameNodes, toParameter} from './names.js';
+import {pageAddress, prefixEnd, folderBelow, parentFolders, fromParameter, toKey, keyText, nameNodes, toParameter} from './names.js';
 import {readableRanges} from './permissions.js';
-import {countKeys, entryOf, hasMajority, readPage, readValues} from './store.js';
+import {countKeys, toEntry, hasMajority, readPage, readValues} from './store.js';
 
-const mostRows = 1000;
+const maxRows = 1000;
 const typingPause = 250;
 const countPause = 500;
 const reconnectSeconds = 1;
 const busySeconds = 5;
-const calmSeconds = 30;
+const cooldownSeconds = 30;
 const majoritySeconds = 10;
 
 /** Shows the keys in `root`. Returns a function that closes the page. */
@@ -30,7 +30,7 @@ export function open(root, parameters) {
   let isReadable = false;
   let typing = null;
 
-  const folder = foldersOf(prefix).at(-1) ?? '';
+  const folder = parentFolders(prefix).at(-1) ?? '';
   const filter = element('input', {
     type: 'search', value: keyText(prefix.slice(folder.length)) ?? '',
     placeholder: 'Begins with …', 'aria-label': 'Show keys that begin with',
@@ -43,14 +43,14 @@ export function open(root, parameters) {
     + 'You see the last known state, and nothing can be changed.');
   const problem = element('div', {class: 'card content', role: 'alert', hidden: true});
   const pages = element('p', {class: 'toolbar pages'});
-  const list = keyList(folder, linkOf, select);
+  const list = keyList(folder, keyAddress, select);
   const panel = element('section', {
     class: 'card key', 'aria-label': 'Selected key', hidden: true, onkeydown: event => event.key === 'Escape' && close(),
   });
 
   fill(root,
     element('div', {class: 'toolbar'},
-      trailOf(folder), filter, count, state, element('button', {class: 'push', onclick: create}, 'New key')),
+      renderBreadcrumbs(folder), filter, count, state, element('button', {class: 'push', onclick: create}, 'New key')),
     stale, problem,
     element('div', {class: 'split'}, element('section', {class: 'card', 'aria-label': 'Keys'}, list.table, pages), panel));
   show(fromParameter(parameters.get('key')));
@@ -64,8 +64,8 @@ export function open(root, parameters) {
   }, closing.signal);
   return () => closing.abort();
 
-  function linkOf(key) {
-    return addressOf('keys', {prefix, from, key});
+  function keyAddress(key) {
+    return pageAddress('keys', {prefix, from, key});
   }
 
   /** Reads the keys until the prefix changes or the page is closed. */
@@ -80,8 +80,8 @@ export function open(root, parameters) {
       const page = await readPage(prefix, from, signal);
       problem.hidden = isReadable = true;
       fill(pages,
-        from && element('a', {href: addressOf('keys', {prefix})}, 'First page'),
-        page.next && element('a', {href: addressOf('keys', {prefix, from: page.next})}, 'Next page'),
+        from && element('a', {href: pageAddress('keys', {prefix})}, 'First page'),
+        page.next && element('a', {href: pageAddress('keys', {prefix, from: page.next})}, 'Next page'),
         element('span', {class: 'muted empty'}, 'There are no keys here.'));
       const outdated = list.show(page.entries);
       await countKeys([prefix, ...page.entries.filter(entry => entry.isFolder).map(entry => entry.key)], showCount, signal);
@@ -92,9 +92,9 @@ export function open(root, parameters) {
       if (performance.now() < busyUntil) return busySeconds;
       say('live', 'good');
       const isBusy = await follow({
-        key: btoa(from || prefix || '\0'), range_end: btoa(page.next ?? endOf(prefix)), start_revision: Number(page.revision) + 1,
+        key: btoa(from || prefix || '\0'), range_end: btoa(page.next ?? prefixEnd(prefix)), start_revision: Number(page.revision) + 1,
       }, signal);
-      if (isBusy) busyUntil = performance.now() + calmSeconds * 1000;
+      if (isBusy) busyUntil = performance.now() + cooldownSeconds * 1000;
       say(isBusy ? `many changes, shown every ${busySeconds} s` : 'not connected', 'warn');
       return isBusy ? 0 : reconnectSeconds;
     } catch (error) {
@@ -115,7 +115,7 @@ export function open(root, parameters) {
     let counting = null;
     try {
       return await watch(range, events => {
-        for (const event of events) take(event.type === 'DELETE', entryOf(event.kv));
+        for (const event of events) take(event.type === 'DELETE', toEntry(event.kv));
         counting ??= setTimeout(recount, countPause);
       }, signal);
     } finally {
@@ -124,7 +124,7 @@ export function open(root, parameters) {
 
     function take(isDelete, entry) {
       const below = folderBelow(folder, entry.key);
-      const hasRoom = list.size() < mostRows;
+      const hasRoom = list.size() < maxRows;
       if (below !== null) {
         changedFolders.add(below);
         if (!isDelete && hasRoom) list.addFolder(below);
@@ -158,7 +158,7 @@ export function open(root, parameters) {
   function onFilter() {
     clearTimeout(typing);
     typing = setTimeout(() => {
-      [prefix, from] = [folder + keyOf(filter.value), ''];
+      [prefix, from] = [folder + toKey(filter.value), ''];
       keepAddress({prefix: toParameter(prefix), key: toParameter(selected)});
       read();
     }, typingPause);
@@ -166,7 +166,7 @@ export function open(root, parameters) {
 
   /** Opens a key beside the list, and leaves the list as it is. */
   function select(key) {
-    history.pushState(null, '', linkOf(key));
+    history.pushState(null, '', keyAddress(key));
     show(key);
   }
 
@@ -191,10 +191,10 @@ export function open(root, parameters) {
 }
 
 /** The breadcrumb links to the parent folders. */
-function trailOf(folder) {
-  const folders = foldersOf(folder);
+function renderBreadcrumbs(folder) {
+  const folders = parentFolders(folder);
   return element('nav', {class: 'trail', 'aria-label': 'Folders'},
     element('a', {href: '#/keys'}, 'All keys'),
     folders.map((name, index) =>
-      element('a', {href: addressOf('keys', {prefix: name})}, nameNodes(name.slice(folders[index - 1]?.length ?? 0)))));
+      element('a', {href: pageAddress('keys', {prefix: name})}, nameNodes(name.slice(folders[index - 1]?.length ?? 0)))));
 }

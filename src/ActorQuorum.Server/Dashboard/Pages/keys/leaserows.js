@@ -1,7 +1,7 @@
 // The rows of locks and leases, and the dialogs that revoke a lease.
 import {confirm, element, fill} from '../dom.js';
 import {leaseName} from './locks.js';
-import {addressOf, foldersOf, nameNodes} from './names.js';
+import {pageAddress, parentFolders, nameNodes} from './names.js';
 import {ask} from './store.js';
 import {preview} from './values.js';
 
@@ -20,7 +20,7 @@ export function lockRow(lock, onChange) {
       const state = lock.clients.map(client => client.key + client.revision).join() + lock.count;
       if (state !== shown) {
         shown = state;
-        fill(holder.firstChild, holderOf(lock.clients[0]));
+        fill(holder.firstChild, renderHolder(lock.clients[0]));
         fill(since.firstChild, lock.since.isEarlier && 'before ', lock.since.at.toLocaleTimeString());
         fill(waiting.firstChild, waitingNodes(lock, waiting.querySelector('details')?.open));
       }
@@ -51,7 +51,7 @@ export function leaseRow(lease, isSelected, onChange) {
 }
 
 /** Describes a holder or waiter. Elections and some locks store the client's name as the value. */
-function holderOf(client) {
+function renderHolder(client) {
   if (!client.lease) {
     return ['Nobody. The key ', keyLink(client.key), ' blocks this lock. It has no lease, so it stays until you delete it.'];
   }
@@ -66,7 +66,7 @@ function waitingNodes(lock, isOpen) {
   const clients = lock.clients.slice(1);
   return element('details', {open: isOpen}, element('summary', null, number.toLocaleString('en')),
     element('ol', {class: 'waiting'},
-      clients.map(client => element('li', null, holderOf(client))),
+      clients.map(client => element('li', null, renderHolder(client))),
       number > clients.length && element('li', null, '…')));
 }
 
@@ -79,7 +79,7 @@ function keyLinks(keys) {
   ];
 }
 
-const keyLink = key => element('a', {href: addressOf('keys', {prefix: foldersOf(key).at(-1), key})}, nameNodes(key));
+const keyLink = key => element('a', {href: pageAddress('keys', {prefix: parentFolders(key).at(-1), key})}, nameNodes(key));
 
 /** A cell. Phones show its title beside it. */
 const cell = (title, ...content) => element('td', {'data-title': title}, element('div', null, content));

@@ -4,7 +4,7 @@ import {isDenied, retryAfter} from '../errors.js';
 import {leaseRow, lockRow} from './leaserows.js';
 import {repeat} from '../live.js';
 import {readLeases, readLocks} from './locks.js';
-import {rowsOf} from './liverows.js';
+import {createLiveRows} from './liverows.js';
 
 const periodSeconds = 2;
 const leasesPerSecond = 25;
@@ -14,10 +14,10 @@ const gapSeconds = 15;
 export function open(root, parameters) {
   const closing = new AbortController();
   const problem = element('div', {class: 'card content', role: 'alert', hidden: true});
-  const [locks, lockBody] = tableOf('Locks and elections', ['Name', 'Held by', 'Since', 'Waiting', 'Time left', '']);
-  const [leases, leaseBody] = tableOf('Leases', ['Lease', 'Keys', 'Time left', '']);
-  const showLocks = rowsOf(lockBody, lock => lockRow(lock, refresh));
-  const showLeases = rowsOf(leaseBody, lease => leaseRow(lease, lease.id === parameters.get('lease'), refresh));
+  const [locks, lockBody] = createTable('Locks and elections', ['Name', 'Held by', 'Since', 'Waiting', 'Time left', '']);
+  const [leases, leaseBody] = createTable('Leases', ['Lease', 'Keys', 'Time left', '']);
+  const showLocks = createLiveRows(lockBody, lock => lockRow(lock, refresh));
+  const showLeases = createLiveRows(leaseBody, lease => leaseRow(lease, lease.id === parameters.get('lease'), refresh));
   let known = {locks: [], leases: []};
   let seen = new Map();
   let lastRead = -Infinity;
@@ -64,8 +64,8 @@ export function open(root, parameters) {
   function noteHolders() {
     const first = {at: new Date(), isEarlier: performance.now() - lastRead > gapSeconds * 1000};
     lastRead = performance.now();
-    for (const lock of known.locks) lock.since = seen.get(idOf(lock.clients[0])) ?? first;
-    seen = new Map(known.locks.map(lock => [idOf(lock.clients[0]), lock.since]));
+    for (const lock of known.locks) lock.since = seen.get(clientId(lock.clients[0])) ?? first;
+    seen = new Map(known.locks.map(lock => [clientId(lock.clients[0]), lock.since]));
   }
 
   /** Also runs every second, so that the countdown continues between polls. */
@@ -75,9 +75,9 @@ export function open(root, parameters) {
   }
 }
 
-const idOf = client => `${client.created} ${client.key}`;
+const clientId = client => `${client.created} ${client.key}`;
 
-function tableOf(title, columns) {
+function createTable(title, columns) {
   const note = element('p', {class: 'muted'}, 'Reading …');
   const body = element('tbody');
   const table = element('div', {class: 'wide', hidden: true}, element('table', {class: 'leases'},

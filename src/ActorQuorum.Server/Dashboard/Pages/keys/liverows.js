@@ -5,7 +5,7 @@
  * @param body The parent of the rows.
  * @param create Creates the row for an item: {node, update}. `update` is called with each new state of the item.
  */
-export function rowsOf(body, create) {
+export function createLiveRows(body, create) {
   const rows = new Map();
   return items => {
     const ids = new Set(items.map(item => item.id));

@@ -1,10 +1,10 @@
 // Reads the leases, and finds the locks and elections among their keys.
-import {entryOf, readTogether, ask} from './store.js';
+import {toEntry, readTogether, ask} from './store.js';
 
-const mostLeases = 200;
-const mostLocks = 100;
-const mostCandidates = 20;
-const mostKeys = 500;
+const maxLeases = 200;
+const maxLocks = 100;
+const maxCandidates = 20;
+const maxKeys = 500;
 const parallelCalls = 4;
 
 /** Formats a lease id as `aq` and etcdctl do. */
@@ -19,11 +19,11 @@ export async function readLeases(known, signal) {
   const {leases: all = []} = await ask('v3/lease/leases', {}, signal);
   const leases = [];
   const earlier = new Map(known.map(lease => [lease.id, lease.keys]));
-  const waiting = all.slice(0, mostLeases).values();
+  const waiting = all.slice(0, maxLeases).values();
   await Promise.all(Array.from({length: parallelCalls}, async () => {
     for (const {ID: id} of waiting) {
       const before = earlier.get(id);
-      const isLong = before?.length > mostKeys;
+      const isLong = before?.length > maxKeys;
       const answer = await ask('v3/lease/timetolive', {ID: id, keys: !isLong}, signal);
       const seconds = Number(answer.TTL ?? 0);
       if (seconds < 0) continue;
@@ -34,7 +34,7 @@ export async function readLeases(known, signal) {
     }
   }));
   leases.sort((one, other) => BigInt(one.id) < BigInt(other.id) ? -1 : 1);
-  return {leases, count: all.length, isPart: all.length > mostLeases};
+  return {leases, count: all.length, isPart: all.length > maxLeases};
 }
 
 /**
@@ -43,19 +43,19 @@ export async function readLeases(known, signal) {
  * @returns A list of {id, name, clients, count, lease}, in the order of the names. The lease is the holder's, or undefined.
  */
 export async function readLocks(leases, signal) {
-  const names = new Set(leases.flatMap(lease => lease.keys.map(key => lockOf(key, lease.id))).filter(name => name !== null));
-  const shown = [...names].sort().slice(0, mostLocks);
+  const names = new Set(leases.flatMap(lease => lease.keys.map(key => findLockName(key, lease.id))).filter(name => name !== null));
+  const shown = [...names].sort().slice(0, maxLocks);
   const answers = await readTogether(shown.map(name => ({
-    key: btoa(`${name}/`), range_end: btoa(`${name}0`), sort_target: 'CREATE', sort_order: 'ASCEND', limit: mostCandidates,
+    key: btoa(`${name}/`), range_end: btoa(`${name}0`), sort_target: 'CREATE', sort_order: 'ASCEND', limit: maxCandidates,
   })), signal);
   return answers.map((answer, index) => {
-    const clients = (answer.kvs ?? []).map(entryOf);
+    const clients = (answer.kvs ?? []).map(toEntry);
     const lease = leases.find(({id}) => id === clients[0]?.lease);
     return {id: shown[index], name: shown[index], clients, count: Number(answer.count ?? 0), lease};
   }).filter(lock => lock.count > 0);
 }
 
-function lockOf(key, lease) {
+function findLockName(key, lease) {
   const [, name, id] = /^(.+)\/([0-9a-f]+)(?:-[0-9a-f]+)?$/s.exec(key) ?? [];
   return id === leaseName(lease) ? name : null;
 }

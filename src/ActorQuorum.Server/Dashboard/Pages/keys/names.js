@@ -1,18 +1,18 @@
 // Keys are held as binary strings (one character per byte, as atob returns), so they compare and split as they do in the store.
-import {fromBase64, textOf, toBase64} from '../api.js';
+import {fromBase64, decodeText, toBase64} from '../api.js';
 import {element} from '../dom.js';
 
 /** Encodes text as a key. */
-export const keyOf = text => atob(toBase64(text));
+export const toKey = text => atob(toBase64(text));
 
 /** Decodes a key, or a part of one. Returns null if it is not text. */
-export const keyText = key => textOf(fromBase64(btoa(key)));
+export const keyText = key => decodeText(fromBase64(btoa(key)));
 
 /** The bytes as hexadecimal digits. */
-export const hexOf = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
+export const toHex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
 
 /** The end of the range of all keys with a prefix. A zero byte stands for the end of the store. */
-export function endOf(prefix) {
+export function prefixEnd(prefix) {
   const head = prefix.replace(/\xff+$/, '');
   return head ? head.slice(0, -1) + String.fromCharCode(head.charCodeAt(head.length - 1) + 1) : '\0';
 }
@@ -27,7 +27,7 @@ export function folderBelow(folder, key) {
 }
 
 /** All folders above a key, from the top. */
-export function foldersOf(key) {
+export function parentFolders(key) {
   const folders = [];
   for (let folder = folderBelow('', key); folder !== null; folder = folderBelow(folder, key)) folders.push(folder);
   return folders;
@@ -36,18 +36,18 @@ export function foldersOf(key) {
 /** Writes a key for the address bar: as text, or else as 0x and hexadecimal digits. */
 export function toParameter(key) {
   const text = keyText(key);
-  return text === null || text.startsWith('0x') ? `0x${hexOf(fromBase64(btoa(key)))}` : text;
+  return text === null || text.startsWith('0x') ? `0x${toHex(fromBase64(btoa(key)))}` : text;
 }
 
 /** Reads a key from the address bar. */
 export function fromParameter(text) {
   return /^0x([0-9a-f]{2})*$/.test(text ?? '')
     ? text.slice(2).replace(/../g, digits => String.fromCharCode(parseInt(digits, 16)))
-    : keyOf(text ?? '');
+    : toKey(text ?? '');
 }
 
 /** The address of a page with these keys as parameters. */
-export function addressOf(page, keys) {
+export function pageAddress(page, keys) {
   const given = Object.entries(keys).filter(([, key]) => key).map(([name, key]) => [name, toParameter(key)]);
   return `#/${page}${given.length ? `?${new URLSearchParams(given)}` : ''}`;
 }
@@ -58,6 +58,6 @@ export function nameNodes(key) {
   if (space) return [element('span', {class: 'tag'}, 'namespace'), ' ', element('bdi', null, space), nameNodes(rest)];
   const text = keyText(key);
   return text === null
-    ? [element('span', {class: 'tag'}, 'bytes'), ' ', hexOf(fromBase64(btoa(key)))]
+    ? [element('span', {class: 'tag'}, 'bytes'), ' ', toHex(fromBase64(btoa(key)))]
     : element('bdi', null, text);
 }

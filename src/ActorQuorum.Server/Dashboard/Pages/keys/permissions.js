@@ -1,7 +1,7 @@
 // After a permission error, shows which keys the user may read.
 import {call, user} from '../api.js';
 import {element} from '../dom.js';
-import {addressOf, endOf, nameNodes} from './names.js';
+import {pageAddress, prefixEnd, nameNodes} from './names.js';
 
 /** Links to the keys that the user may read, or null if that is unknown. */
 export async function readableRanges() {
@@ -11,13 +11,13 @@ export async function readableRanges() {
     const ranges = answers.flatMap(answer => answer.perm ?? []).filter(permission => permission.permType !== 'WRITE');
     return ranges.length === 0
       ? element('p', null, 'You do not have permission to read any keys. A user with the role root can grant it: aq role grant.')
-      : element('p', null, 'You can read: ', ranges.map(range => [linkOf(atob(range.key), atob(range.range_end ?? '')), ' ']));
+      : element('p', null, 'You can read: ', ranges.map(range => [createLink(atob(range.key), atob(range.range_end ?? '')), ' ']));
   } catch {
     return null;
   }
 }
 
-function linkOf(key, end) {
-  const isPrefix = end === endOf(key);
-  return element('a', {href: addressOf('keys', isPrefix ? {prefix: key} : {prefix: key, key})}, nameNodes(key), isPrefix && '…');
+function createLink(key, end) {
+  const isPrefix = end === prefixEnd(key);
+  return element('a', {href: pageAddress('keys', isPrefix ? {prefix: key} : {prefix: key, key})}, nameNodes(key), isPrefix && '…');
 }

@@ -1,12 +1,12 @@
 // Reads and changes keys through the node's gateway. Keys are strings of bytes (see names.js), values are base64.
 import {ApiError, call} from '../api.js';
 import {explain} from '../errors.js';
-import {endOf, folderBelow, foldersOf} from './names.js';
+import {prefixEnd, folderBelow, parentFolders} from './names.js';
 
 const unavailable = 14;
-const patienceMs = 8000;
+const timeoutMs = 8000;
 const pageSize = 200;
-const mostRequests = 20;
+const maxRequests = 20;
 
 // The store accepts 128 operations in a transaction.
 const batchSize = 100;
@@ -30,16 +30,16 @@ export async function ask(path, body, signal) {
  */
 export async function readPage(prefix, from, signal) {
   const entries = [];
-  const [parent, end] = [foldersOf(prefix).at(-1) ?? '', endOf(prefix)];
+  const [parent, end] = [parentFolders(prefix).at(-1) ?? '', prefixEnd(prefix)];
   let start = from || prefix || '\0';
   let revision;
-  for (let request = 0; request < mostRequests && entries.length < pageSize; request++) {
+  for (let request = 0; request < maxRequests && entries.length < pageSize; request++) {
     const answer = await ask('v3/kv/range', {
       key: btoa(start), range_end: btoa(end), limit: pageSize, keys_only: true, serializable: true, revision,
     }, signal);
     revision ??= answer.header.revision;
     for (const found of answer.kvs ?? []) {
-      const entry = entryOf(found);
+      const entry = toEntry(found);
       const folder = folderBelow(parent, entry.key);
       if (folder === null) entries.push(entry);
       else if (entries.at(-1)?.key !== folder) entries.push({key: folder, isFolder: true});
@@ -47,7 +47,7 @@ export async function readPage(prefix, from, signal) {
 
     if (!answer.more) return {entries, next: null, revision};
     const last = entries.at(-1);
-    start = last.isFolder ? endOf(last.key) : `${last.key}\0`;
+    start = last.isFolder ? prefixEnd(last.key) : `${last.key}\0`;
     if (start === end) return {entries, next: null, revision};
   }
 
@@ -59,7 +59,7 @@ export async function countKeys(prefixes, onCount, signal) {
   for (let at = 0; at < prefixes.length; at += batchSize) {
     const batch = prefixes.slice(at, at + batchSize);
     const answers = await readTogether(
-      batch.map(prefix => ({key: btoa(prefix || '\0'), range_end: btoa(endOf(prefix)), count_only: true})), signal);
+      batch.map(prefix => ({key: btoa(prefix || '\0'), range_end: btoa(prefixEnd(prefix)), count_only: true})), signal);
     answers.forEach((answer, index) => onCount(batch[index], Number(answer.count ?? 0)));
   }
 }
@@ -72,7 +72,7 @@ export async function readValues(keys, onEntry, signal) {
     const answers = await readTogether(keys.slice(at, at + size).map(key => ({key: btoa(key)})), signal);
     for (const {kvs: [found] = []} of answers) {
       if (!found) continue;
-      const entry = entryOf(found);
+      const entry = toEntry(found);
       taken += entry.value.length + entry.key.length;
       onEntry(entry);
     }
@@ -82,7 +82,7 @@ export async function readValues(keys, onEntry, signal) {
 /** Reads a key, or its version at an older revision. Returns null if it does not exist. */
 export async function readKey(key, revision, signal) {
   const answer = await ask('v3/kv/range', {key: btoa(key), revision, serializable: true}, signal);
-  return answer.kvs ? entryOf(answer.kvs[0]) : null;
+  return answer.kvs ? toEntry(answer.kvs[0]) : null;
 }
 
 /**
@@ -94,7 +94,7 @@ export async function saveKey(key, value, known) {
   const answer = await change(key, known, {request_put: put});
   if (answer.succeeded) return {isSaved: true};
   const [found] = answer.responses[0].response_range.kvs ?? [];
-  const entry = found ? entryOf(found) : null;
+  const entry = found ? toEntry(found) : null;
 
   // An earlier attempt may have saved the value, even though its response was lost.
   return {isSaved: entry?.value === value, entry};
@@ -118,7 +118,7 @@ export async function readTogether(ranges, signal) {
 }
 
 /** Converts a KeyValue of the API. */
-export const entryOf = found => ({
+export const toEntry = found => ({
   key: atob(found.key),
   value: found.value ?? '',
   revision: found.mod_revision,
@@ -130,7 +130,7 @@ export const entryOf = found => ({
 /** Checks with a linearizable read whether this node can reach a majority. A permission error does not count as a failure. */
 export async function hasMajority(prefix, signal) {
   try {
-    await call('v3/kv/range', {key: btoa(prefix || '\0'), count_only: true}, AbortSignal.any([signal, AbortSignal.timeout(patienceMs)]));
+    await call('v3/kv/range', {key: btoa(prefix || '\0'), count_only: true}, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
     return true;
   } catch (error) {
     if (signal.aborted) throw error;

@@ -1,35 +1,35 @@
 // Renders values, which can be text or binary, and several megabytes long.
-import {fromBase64, textOf, toBase64} from '../api.js';
+import {fromBase64, decodeText, toBase64} from '../api.js';
 import {element, fill} from '../dom.js';
-import {hexOf} from './names.js';
+import {toHex} from './names.js';
 
 const shortBytes = 4096;
 const previewBytes = 160;
 const rowBytes = 8;
-const mostEditableHex = 16 << 10;
+const maxEditableHex = 16 << 10;
 
 /** The number of bytes. */
-export const sizeOf = value => value.length / 4 * 3 - (value.match(/=*$/)[0].length);
+export const decodedSize = value => value.length / 4 * 3 - (value.match(/=*$/)[0].length);
 
 export const sizeText = bytes => bytes === 1 ? '1 byte' : `${bytes.toLocaleString('en')} bytes`;
 
 /** The beginning of a value in one line. */
 export function preview(value) {
-  const bytes = beginningOf(value, previewBytes);
-  const text = textOf(bytes);
+  const bytes = decodePrefix(value, previewBytes);
+  const text = decodeText(bytes);
   return text === null
-    ? [element('span', {class: 'tag'}, 'bytes'), ' ', hexOf(bytes.subarray(0, 4 * rowBytes))]
+    ? [element('span', {class: 'tag'}, 'bytes'), ' ', toHex(bytes.subarray(0, 4 * rowBytes))]
     : element('bdi', null, text);
 }
 
 /** The value, shortened if it is long, with a button that shows the rest. */
 export function valueNode(value) {
-  const size = sizeOf(value);
+  const size = decodedSize(value);
   if (size === 0) return element('p', {class: 'muted'}, 'The value is empty.');
-  const shown = element('pre', {class: 'value', tabindex: 0, 'aria-label': 'Value'}, contentOf(beginningOf(value, shortBytes)));
+  const shown = element('pre', {class: 'value', tabindex: 0, 'aria-label': 'Value'}, formatContent(decodePrefix(value, shortBytes)));
   if (size <= shortBytes) return shown;
   const more = element('button', {onclick: () => {
-    fill(shown, contentOf(fromBase64(value)));
+    fill(shown, formatContent(fromBase64(value)));
     more.remove();
     shown.focus();
   }}, `Show all ${sizeText(size)}`);
@@ -42,13 +42,13 @@ export function valueNode(value) {
  */
 export function editable(value) {
   const bytes = fromBase64(value);
-  const text = textOf(bytes);
+  const text = decodeText(bytes);
   const ends = new Set(text?.match(/\r\n|\r|\n/g));
   if (text !== null && ends.size < 2 && !ends.has('\r')) {
     return {text, isHex: false, read: typed => toBase64(ends.has('\r\n') ? typed.replace(/\n/g, '\r\n') : typed)};
   }
 
-  return bytes.length > mostEditableHex ? null : {text: hexOf(bytes).replace(/(..)(?=.)/g, '$1 '), isHex: true, read: fromHex};
+  return bytes.length > maxEditableHex ? null : {text: toHex(bytes).replace(/(..)(?=.)/g, '$1 '), isHex: true, read: fromHex};
 }
 
 function fromHex(typed) {
@@ -58,20 +58,21 @@ function fromHex(typed) {
 }
 
 /** Returns the first bytes, without splitting a UTF-8 character. */
-function beginningOf(value, most) {
-  const bytes = fromBase64(value.slice(0, Math.ceil((most + 1) / 3) * 4));
-  let end = Math.min(most, bytes.length);
-  while (end > most - 4 && end < bytes.length && (bytes[end] & 0xc0) === 0x80) end--;
+function decodePrefix(value, max) {
+  const bytes = fromBase64(value.slice(0, Math.ceil((max + 1) / 3) * 4));
+  let end = Math.min(max, bytes.length);
+  while (end > max - 4 && end < bytes.length && (bytes[end] & 0xc0) === 0x80) end--;
   return bytes.subarray(0, end);
 }
 
-function contentOf(bytes) {
-  return textOf(bytes) ?? Array.from({length: Math.ceil(bytes.length / rowBytes)}, (_, row) => rowOf(bytes, row * rowBytes)).join('\n');
+function formatContent(bytes) {
+  return decodeText(bytes)
+    ?? Array.from({length: Math.ceil(bytes.length / rowBytes)}, (_, row) => hexRow(bytes, row * rowBytes)).join('\n');
 }
 
 /** A row of a hex dump: the offset, the bytes, and the printable characters. */
-function rowOf(bytes, at) {
+function hexRow(bytes, at) {
   const part = bytes.subarray(at, at + rowBytes);
-  const digits = hexOf(part).replace(/../g, '$& ').padEnd(3 * rowBytes);
+  const digits = toHex(part).replace(/../g, '$& ').padEnd(3 * rowBytes);
   return `${at.toString(16).padStart(6, '0')}  ${digits} ${String.fromCharCode(...part).replace(/[^ -~]/g, '·')}`;
 }

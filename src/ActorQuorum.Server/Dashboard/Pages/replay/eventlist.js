@@ -1,8 +1,8 @@
 // Lists what has just happened, the newest first.
 import {element, patch} from '../dom.js';
-import {secondsOf} from './timeline.js';
+import {formatSeconds} from './timeline.js';
 
-const mostLines = 40;
+const maxLines = 40;
 
 /**
  * Creates the list.
@@ -22,8 +22,8 @@ export function createHistory(lines, isShown, onChoose) {
     if (shown === count && !isForced) return;
     shown = count;
     const items = [];
-    for (let at = count - 1; at >= 0 && items.length < mostLines; at--)
-      if (lines[at].topic !== 'story' && isShown(lines[at].topic)) items.push(itemOf(lines[at], at, items.length === 0));
+    for (let at = count - 1; at >= 0 && items.length < maxLines; at--)
+      if (lines[at].topic !== 'story' && isShown(lines[at].topic)) items.push(renderItem(lines[at], at, items.length === 0));
     patch(list, items.length > 0 ? items : element('li', {class: 'muted'}, 'Nothing has happened yet.'));
     list.scrollTop = 0;
   }
@@ -31,6 +31,6 @@ export function createHistory(lines, isShown, onChoose) {
   return {root: list, draw};
 }
 
-const itemOf = ({at, text, topic, isKey}, index, isNewest) =>
+const renderItem = ({at, text, topic, isKey}, index, isNewest) =>
   element('li', {class: isKey ? `major ${topic}` : topic, 'aria-current': isNewest && 'step'},
-    element('button', {type: 'button', value: index}, element('time', null, secondsOf(at)), element('span', null, text)));
+    element('button', {type: 'button', value: index}, element('time', null, formatSeconds(at)), element('span', null, text)));

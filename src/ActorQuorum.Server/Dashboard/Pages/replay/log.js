@@ -19,10 +19,10 @@ export function logAfter(node, event) {
     start = event.start;
   }
 
-  return {start, terms: event.from ? [...firstOf(terms, event.from - 1 - start), ...event.terms] : terms};
+  return {start, terms: event.from ? [...takeEntries(terms, event.from - 1 - start), ...event.terms] : terms};
 }
 
-function firstOf(terms, count) {
+function takeEntries(terms, count) {
   const kept = [];
   for (const [term, length] of terms) {
     if (count <= 0) break;

@@ -60,11 +60,11 @@ const kinds = {
 
 const unknown = {topic: 'other', label: sent => sent.kind, text: (sent, to) => `sends ${to} a message of the kind ${sent.kind}.`};
 
-const kindOf = message => kinds[message.kind] ?? unknown;
+const getKind = message => kinds[message.kind] ?? unknown;
 
-export const topicOf = message => kindOf(message).topic;
+export const getTopic = message => getKind(message).topic;
 
-export const labelOf = message => kindOf(message).label(message);
+export const getLabel = message => getKind(message).label(message);
 
 /** Returns a sentence without the sender's name. */
-export const textOf = (message, to) => kindOf(message).text(message, to);
+export const describeMessage = (message, to) => getKind(message).text(message, to);

@@ -12,8 +12,8 @@ const stepMilliseconds = 350;
  */
 export function createPlayer(run, isShown, onMove) {
   const player = {
-    time: run.begin, count: 0, speed: .01, isPlaying: false, isCalm: false,
-    play, pause, toggle, seek, goTo, step, close, underWay, lineAt, redraw, isStill,
+    time: run.begin, count: 0, speed: .01, isPlaying: false, prefersReducedMotion: false,
+    play, pause, toggle, seek, goTo, step, close, inFlight, lineAt, redraw, isStill,
   };
   let frame = 0;
   let last = 0;
@@ -38,8 +38,8 @@ export function createPlayer(run, isShown, onMove) {
     let next = player.time + elapsed * 1000 * player.speed;
 
     // Fast-forward while no visible message is in flight.
-    if (underWay().length === 0) {
-      const line = nextLine(player.count, isWanted);
+    if (inFlight().length === 0) {
+      const line = nextLine(player.count, isLineShown);
       const rest = (line?.at ?? run.end) - player.time;
       next = Math.max(next, player.time + rest * Math.min(1, elapsed / quietMilliseconds));
     }
@@ -102,14 +102,14 @@ export function createPlayer(run, isShown, onMove) {
   /** Steps to the next or previous line of the event list. With `onlyKey`, it stops only at leader changes and faults. */
   function step(direction, onlyKey) {
     pause();
-    const accepts = onlyKey ? line => line.isKey : isWanted;
+    const accepts = onlyKey ? line => line.isKey : isLineShown;
     const line = direction > 0 ? nextLine(player.count, accepts) : previousLine(player.count, accepts);
     if (!line) {
       seek(direction > 0 ? run.end : run.begin);
       return;
     }
 
-    if (player.isCalm || direction < 0) {
+    if (player.prefersReducedMotion || direction < 0) {
       goTo(line);
       return;
     }
@@ -151,10 +151,10 @@ export function createPlayer(run, isShown, onMove) {
     return null;
   }
 
-  const isWanted = line => isShown(line.topic);
+  const isLineShown = line => isShown(line.topic);
 
   /** Returns the visible messages in flight, with their progress (0 to 1) in `along`. A lost message vanishes halfway. */
-  function underWay() {
+  function inFlight() {
     const found = [];
     for (let at = run.messages.length - 1; at >= 0; at--) {
       const message = run.messages[at];

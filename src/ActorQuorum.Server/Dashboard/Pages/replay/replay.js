@@ -2,7 +2,7 @@
 // #/replay?lesson=crash plays a built-in one.
 import {go, keepAddress} from '../app.js';
 import {element, fill} from '../dom.js';
-import {secondsOf, createTimeline} from './timeline.js';
+import {formatSeconds, createTimeline} from './timeline.js';
 import {showRun} from './view.js';
 
 const lessons = {
@@ -107,11 +107,12 @@ function aboutRun({nodes = 5, duration = 30, faults = 'all'}, {slices, end}) {
   const described = faults === 'none'
     ? 'no faults'
     : `${/^[\d.]+$/.test(duration) ? `${duration} s` : duration} of faults${faults === 'all' ? '' : `: ${faults.replaceAll(',', ', ')}`}`;
-  return `${nodes} nodes, ${described}. This part shows ${secondsOf(first, 0)} to ${secondsOf(last, 1)} of ${secondsOf(end, 1)}.`;
+  return `${nodes} nodes, ${described}. `
+    + `This part shows ${formatSeconds(first, 0)} to ${formatSeconds(last, 1)} of ${formatSeconds(end, 1)}.`;
 }
 
 const violation = ({guarantee, reason, end}) => element('p', {class: 'card violation', role: 'alert'},
-  element('strong', null, `${guarantee} is violated at ${secondsOf(end)}. `), reason.replace(`${guarantee}: `, ''));
+  element('strong', null, `${guarantee} is violated at ${formatSeconds(end)}. `), reason.replace(`${guarantee}: `, ''));
 
 const markTexts = {
   lead: node => `${node} becomes the leader`, stop: node => `${node} stops`, start: node => `${node} starts`, fail: node => `${node} fails`,

@@ -1,7 +1,7 @@
 // A recorded run: its events, its messages, and the state of the cluster after each event.
 import {logAfter} from './log.js';
-import {topicOf} from './messages.js';
-import {tell} from './sentences.js';
+import {getTopic} from './messages.js';
+import {describeEvents} from './sentences.js';
 
 /**
  * Prepares a recording (RunRecording.cs). All times are microseconds of virtual time.
@@ -13,7 +13,7 @@ export function load(recording) {
   const events = [];
   const states = [];
   const traffic = createTraffic();
-  let state = {nodes: {}, cuts: [], said: null};
+  let state = {nodes: {}, cuts: [], caption: null};
   let pauses = [];
   let isGap = true;
 
@@ -31,7 +31,7 @@ export function load(recording) {
 
   for (const slice of slices) {
     if (isGap) {
-      state = startOf(slice.state);
+      state = initialState(slice.state);
       pauses = slice.state.nodes.filter(node => node.pausedUntil).map(node => ({at: node.pausedUntil, is: 'resume', node: node.name}));
     }
 
@@ -43,7 +43,7 @@ export function load(recording) {
   const end = Math.min(runEnd, (slices.at(-1)?.at ?? 0) + 1e6);
   if (reason && end === runEnd) add({at: end, is: 'broken', text: reason});
   states.push(state);
-  return {begin, end, events, states, ...traffic.end(events), lines: linesOf(events, states)};
+  return {begin, end, events, states, ...traffic.end(events), lines: createLines(events, states)};
 }
 
 /** Returns how many events have happened at a time. */
@@ -61,46 +61,46 @@ export function countAt(events, time) {
 /** Collects the messages. Each is in flight between the event indexes `first` and `last`. */
 function createTraffic() {
   const messages = [];
-  const underWay = new Map();
+  const inFlight = new Map();
 
   function arrive(message, index, isLost) {
     [message.last, message.isLost] = [index, isLost];
-    underWay.delete(message.id);
+    inFlight.delete(message.id);
   }
 
   function note(event, index) {
     if (event.is === 'send') {
-      const message = {...event, topic: topicOf(event.message), first: index, last: Infinity, isLost: event.due === undefined};
+      const message = {...event, topic: getTopic(event.message), first: index, last: Infinity, isLost: event.due === undefined};
       messages.push(message);
-      if (!message.isLost) underWay.set(event.id, message);
+      if (!message.isLost) inFlight.set(event.id, message);
     } else if (event.is === 'arrive' || event.is === 'lose') {
-      const message = underWay.get(event.id);
+      const message = inFlight.get(event.id);
       if (message) arrive(message, index, event.is === 'lose');
     } else if (event.is === 'stop' || event.is === 'fail') {
       const name = event.node.name ?? event.node;
-      for (const message of [...underWay.values()]) if (message.to === name) arrive(message, index, true);
+      for (const message of [...inFlight.values()]) if (message.to === name) arrive(message, index, true);
     }
   }
 
   function end(events) {
     const flights = messages.filter(message => message.due).map(message => message.due - message.at).sort((a, b) => a - b);
     const longest = messages.reduce(
-      (most, message) => Math.max(most, (events[message.last]?.at ?? message.due ?? message.at) - message.at), 0);
+      (max, message) => Math.max(max, (events[message.last]?.at ?? message.due ?? message.at) - message.at), 0);
     return {messages, usualFlight: flights[flights.length >> 1] ?? 1000, longestFlight: longest};
   }
 
   return {note, end};
 }
 
-function startOf({nodes, cuts}) {
-  return {nodes: Object.fromEntries(nodes.map(node => [node.name, node])), cuts: cuts.map(([from, to]) => ({from, to})), said: null};
+function initialState({nodes, cuts}) {
+  return {nodes: Object.fromEntries(nodes.map(node => [node.name, node])), cuts: cuts.map(([from, to]) => ({from, to})), caption: null};
 }
 
 /** Returns the state after an event. Events carry absolute values, so it is safe if the state already includes the event. */
 function apply(state, event) {
   const change = (name, values) => ({...state, nodes: {...state.nodes, [name]: {...state.nodes[name], ...values}}});
   switch (event.is) {
-    case 'say': return {...state, said: event.text};
+    case 'say': return {...state, caption: event.text};
     case 'role': return change(event.node, {role: event.role, term: event.term, leader: event.leader});
     case 'vote': return change(event.node, {term: event.term, vote: event.vote});
     case 'members': return change(event.node, {voters: event.voters});
@@ -120,7 +120,7 @@ function apply(state, event) {
 }
 
 /** Builds the lines of the event list. A broadcast becomes one line, and so do all the cuts of one partition. */
-function linesOf(events, states) {
+function createLines(events, states) {
   const lines = [];
   let open = null;
   for (const [index, event] of events.entries()) {
@@ -136,7 +136,7 @@ function linesOf(events, states) {
   }
 
   return lines.flatMap(line => {
-    const told = tell(line.events, states[line.first], states[line.last + 1]);
-    return told ? [{at: line.events[0].at, last: line.last, event: line.events[0], ...told}] : [];
+    const description = describeEvents(line.events, states[line.first], states[line.last + 1]);
+    return description ? [{at: line.events[0].at, last: line.last, event: line.events[0], ...description}] : [];
   });
 }

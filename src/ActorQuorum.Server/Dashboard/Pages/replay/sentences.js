@@ -1,25 +1,27 @@
 // Describes the events of a run in sentences, for people who are learning how consensus works.
 import {lastIndex} from './log.js';
-import {textOf, topicOf} from './messages.js';
+import {describeMessage, getTopic} from './messages.js';
 
 const listFormat = new Intl.ListFormat('en-GB');
 const byNumber = new Intl.Collator('en', {numeric: true});
 
 /** Returns names as text: "n1, n2 and n3". */
-const listOf = names => listFormat.format(names.toSorted(byNumber.compare));
+const formatList = names => listFormat.format(names.toSorted(byNumber.compare));
 
 /**
  * Describes an event, or several simultaneous events of the same kind.
  * @returns {text, topic, isKey}, or null if the event is not worth showing. Key events are leader changes, faults and recoveries.
  */
-export function tell(events, before, after) {
+export function describeEvents(events, before, after) {
   const event = events[0];
-  const teller = tellers[event.is];
-  const told = teller?.(event, before, after, events);
-  return typeof told === 'string' ? {text: told, topic: topicsOf[event.is] ?? 'fault', isKey: !(event.is in topicsOf)} : told ?? null;
+  const describer = describers[event.is];
+  const description = describer?.(event, before, after, events);
+  return typeof description === 'string'
+    ? {text: description, topic: topicsByEvent[event.is] ?? 'fault', isKey: !(event.is in topicsByEvent)}
+    : description ?? null;
 }
 
-const topicsOf = {role: 'election', vote: 'election', log: 'log', commit: 'log'};
+const topicsByEvent = {role: 'election', vote: 'election', log: 'log', commit: 'log'};
 
 /** Injected faults and operator actions, keyed by the names passed to RunRecorder.Disturbed. */
 const faults = {
@@ -36,14 +38,14 @@ const disks = {
   solo: node => `${node} leaves, and continues as a single-node cluster.`,
 };
 
-const tellers = {
+const describers = {
   say: ({text}) => ({text, topic: 'story', isKey: true}),
   send({from, message}, before, after, events) {
     const lost = events.filter(event => event.due === undefined).map(event => event.to);
     const loss = lost.length === 0 ? ''
       : lost.length === events.length ? ' This message is lost.'
-      : ` The message to ${listOf(lost)} is lost.`;
-    return {text: `${from} ${textOf(message, listOf(events.map(event => event.to)))}${loss}`, topic: topicOf(message)};
+      : ` The message to ${formatList(lost)} is lost.`;
+    return {text: `${from} ${describeMessage(message, formatList(events.map(event => event.to)))}${loss}`, topic: getTopic(message)};
   },
   role: event => {
     const text = roleText(event);
@@ -74,7 +76,7 @@ const tellers = {
   cut: (event, before, after, events) => cutText(after, events),
   heal: () => 'The network works again.',
   members: ({node, voters, isJoint}, before, after) => after.nodes[node].role === 'Leader' && `${before.nodes[node].voters}` !== `${voters}`
-    ? {text: `${node} uses the voters ${listOf(voters)}${isJoint ? ' in two groups, and needs a majority of each' : ''}.`, topic: 'log'}
+    ? {text: `${node} uses the voters ${formatList(voters)}${isJoint ? ' in two groups, and needs a majority of each' : ''}.`, topic: 'log'}
     : null,
 };
 
@@ -87,7 +89,7 @@ function roleText({node, role, was, term, leader, cause, other, silence, votes})
         : `${node} knows no leader. It asks whether it could win an election.`;
     case 'PreVotesWon': return `${node} could win, and becomes a candidate in term ${term}.`;
     case 'HandedOver': return `${node} becomes a candidate in term ${term}, because the leader hands over to it.`;
-    case 'VotesWon': return `${node} leads term ${term}, with the votes of ${listOf(votes)}.`;
+    case 'VotesWon': return `${node} leads term ${term}, with the votes of ${formatList(votes)}.`;
     case 'ElectionLost': return `${node} does not get a majority.`;
     case 'LeaderHeard': return `${node} follows ${leader}, the leader of term ${term}.`;
     case 'QuorumLost': return `${node} steps down, because it no longer hears from a majority.`;
@@ -111,13 +113,13 @@ function logText(node, from, start, isReset, terms) {
 }
 
 function cutText(state, events) {
-  const sides = sidesOf(state);
-  if (sides.length > 1) return `The network splits: ${sides.map(listOf).join(' | ')}.`;
+  const sides = findSides(state);
+  if (sides.length > 1) return `The network splits: ${sides.map(formatList).join(' | ')}.`;
   return events.map(({from, to}) => `Messages from ${from} to ${to} are lost from now on.`).join(' ');
 }
 
 /** Returns the groups of nodes that can reach each other in at least one direction. */
-export function sidesOf({nodes, cuts}) {
+export function findSides({nodes, cuts}) {
   const isCut = new Set(cuts.map(({from, to}) => `${from} ${to}`));
   const left = new Set(Object.keys(nodes));
   const sides = [];

@@ -1,16 +1,16 @@
 // Draws the nodes, the messages between them, and the borders of a partition.
 import {fill, svg} from '../dom.js';
-import {labelOf} from './messages.js';
-import {sidesOf} from './sentences.js';
+import {getLabel} from './messages.js';
+import {findSides} from './sentences.js';
 
-const mostLabels = 5;
+const maxLabels = 5;
 const roles = {Leader: 'Leader', Candidate: 'Candidate', PreCandidate: 'Pre-candidate', Follower: 'Follower'};
 
 /** Hues that differ clearly from their neighbours, and from the red of faults. */
 const hues = [215, 32, 160, 275, 190, 315, 95];
 
 /** The colour of a term, for style attributes. Before the first term, it is grey. */
-export const colourOf = term => term === 0 ? {'--saturation': '0%'} : {'--hue': `${hues[(term - 1) % hues.length]}`};
+export const termColor = term => term === 0 ? {'--saturation': '0%'} : {'--hue': `${hues[(term - 1) % hues.length]}`};
 
 /** Creates the picture. It calls `onResize` when it must be drawn again. */
 export function createStage(onResize) {
@@ -34,25 +34,25 @@ export function createStage(onResize) {
   /**
    * Draws one frame.
    * @param messages The messages in flight, with their progress (0 to 1) in `along`.
-   * @param isCalm Whether the user prefers reduced motion.
+   * @param prefersReducedMotion Whether the user prefers reduced motion.
    * @returns Whether nodes are still moving to their positions.
    */
-  function draw(state, messages, isCalm) {
+  function draw(state, messages, prefersReducedMotion) {
     const names = Object.keys(state.nodes);
     if (drawn !== state) {
       size = measure(root, names.length);
-      const sides = sidesOf(state);
+      const sides = findSides(state);
       place(places, names, sides, size);
-      fill(circles, names.map(name => nodeOf(state, state.nodes[name], size.radius)));
-      border.setAttribute('d', sides.length > 1 ? borderOf(sides, places, size) : '');
+      fill(circles, names.map(name => renderNode(state, state.nodes[name], size.radius)));
+      border.setAttribute('d', sides.length > 1 ? renderBorder(sides, places, size) : '');
       drawn = state;
     }
 
-    const isMoving = move(places, isCalm);
+    const isMoving = move(places, prefersReducedMotion);
     for (const [index, name] of names.entries())
       circles.children[index].setAttribute('transform', `translate(${places.get(name).x} ${places.get(name).y})`);
-    fill(cuts, oneWayCuts(state).map(cut => cutOf(cut, places, size.radius)));
-    fill(dots, messages.map(message => dotOf(message, places, size.radius, messages.length <= mostLabels)));
+    fill(cuts, oneWayCuts(state).map(cut => renderCut(cut, places, size.radius)));
+    fill(dots, messages.map(message => renderDot(message, places, size.radius, messages.length <= maxLabels)));
     return isMoving;
   }
 
@@ -101,11 +101,11 @@ const pointAt = (angle, distance, {width, height, radius}) => ({
   y: height / 2 - 8 + Math.sin(angle) * distance * (height / 2 - radius - 30),
 });
 
-function move(places, isCalm) {
+function move(places, prefersReducedMotion) {
   let isMoving = false;
   for (const place of places.values()) {
-    const far = Math.hypot(place.toX - place.x, place.toY - place.y);
-    const share = isCalm || far < .5 ? 1 : .14;
+    const distance = Math.hypot(place.toX - place.x, place.toY - place.y);
+    const share = prefersReducedMotion || distance < .5 ? 1 : .14;
     place.x += (place.toX - place.x) * share;
     place.y += (place.toY - place.y) * share;
     isMoving ||= share < 1;
@@ -114,12 +114,12 @@ function move(places, isCalm) {
   return isMoving;
 }
 
-function nodeOf({cuts}, node, radius) {
+function renderNode({cuts}, node, radius) {
   const isPaused = node.pausedUntil !== undefined;
   const isMember = !node.voters || node.voters.includes(node.name);
   const kind = node.role ? `${node.role.toLowerCase()}${isPaused ? ' paused' : ''}` : 'stopped';
   const word = !node.role ? 'Stopped' : isPaused ? 'Paused' : isMember ? roles[node.role] : 'No vote';
-  return svg('g', {class: `node ${kind}`, style: colourOf(node.term)},
+  return svg('g', {class: `node ${kind}`, style: termColor(node.term)},
     svg('circle', {r: radius}),
     svg('text', {class: 'name', y: radius > 20 ? -1 : 4}, node.name),
     radius > 20 && svg('text', {class: 'term', y: 13}, `term ${node.term}`),
@@ -127,9 +127,9 @@ function nodeOf({cuts}, node, radius) {
 }
 
 /** Returns the path that separates the sides: one line from the centre outwards between each pair of neighbouring sides. */
-function borderOf(sides, places, size) {
+function renderBorder(sides, places, size) {
   const angles = sides.map(side => side.map(name => places.get(name).angle));
-  const centre = centreOf(angles);
+  const centre = borderCenter(angles);
   const middle = pointAt(centre.angle, centre.distance, size);
   return angles.map((side, index) => {
     const last = side.at(-1);
@@ -141,7 +141,7 @@ function borderOf(sides, places, size) {
 }
 
 /** With two sides, the border passes between their innermost nodes, so that no message within a side crosses it. */
-function centreOf(angles) {
+function borderCenter(angles) {
   if (angles.length !== 2) return {angle: 0, distance: 0};
   const [small, large] = angles.toSorted((a, b) => a.length - b.length);
   const angle = (small[0] + small.at(-1)) / 2;
@@ -157,8 +157,8 @@ function oneWayCuts({nodes, cuts}) {
 
 /** Returns a line between two circles, offset to the right so that the two directions do not overlap. */
 function lineBetween(from, to, radius) {
-  const far = Math.hypot(to.x - from.x, to.y - from.y) || 1;
-  const [dx, dy] = [(to.x - from.x) / far, (to.y - from.y) / far];
+  const distance = Math.hypot(to.x - from.x, to.y - from.y) || 1;
+  const [dx, dy] = [(to.x - from.x) / distance, (to.y - from.y) / distance];
   const aside = 5;
   return {
     x1: from.x + dx * radius - dy * aside, y1: from.y + dy * radius + dx * aside,
@@ -166,18 +166,18 @@ function lineBetween(from, to, radius) {
   };
 }
 
-function cutOf({from, to}, places, radius) {
+function renderCut({from, to}, places, radius) {
   const {x1, y1, x2, y2} = lineBetween(places.get(from), places.get(to), radius + 6);
   return svg('g', null,
     svg('line', {x1, y1, x2, y2}),
     svg('text', {x: x1 + (x2 - x1) * .75, y: y1 + (y2 - y1) * .75 + 5}, '✕'));
 }
 
-function dotOf(message, places, radius, hasLabel) {
+function renderDot(message, places, radius, hasLabel) {
   const {x1, y1, x2, y2} = lineBetween(places.get(message.from), places.get(message.to), radius);
   const [x, y] = [x1 + (x2 - x1) * message.along, y1 + (y2 - y1) * message.along];
   return svg('g', {class: `message ${message.topic}${message.isGone ? ' gone' : ''}`, transform: `translate(${x} ${y})`},
     svg('line', {x1: x1 - x, y1: y1 - y, x2: 0, y2: 0}),
     svg('circle', {r: 5.5}),
-    hasLabel && svg('text', {x: 9, y: 4}, labelOf(message.message)));
+    hasLabel && svg('text', {x: 9, y: 4}, getLabel(message.message)));
 }

@@ -6,7 +6,7 @@ import {topics} from './messages.js';
 import {createPlayer} from './player.js';
 import {load} from './run.js';
 import {createStage} from './stage.js';
-import {createTimeline, secondsOf} from './timeline.js';
+import {createTimeline, formatSeconds} from './timeline.js';
 
 const speeds = [
   [1 / 1000, '1000 times slower'], [1 / 300, '300 times slower'], [1 / 100, '100 times slower'], [1 / 30, '30 times slower'],
@@ -27,7 +27,7 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
   const run = load(recording);
   const hiddenTopics = new Set(hidden);
   const isShown = topic => !hiddenTopics.has(topic);
-  const stillness = matchMedia('(prefers-reduced-motion: reduce)');
+  const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
   const stage = createStage(() => player.redraw());
   const logs = createLogs();
   const player = createPlayer(run, isShown, draw);
@@ -36,7 +36,7 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
     .map(line => ({at: line.at, kind: line.topic, text: line.text}));
   const timeline = createTimeline('Time', run, marks, player.seek);
   const clock = element('output', {class: 'clock'});
-  const said = element('p', {class: 'said', role: 'status'});
+  const caption = element('p', {class: 'said', role: 'status'});
   const playButton = element('button', {type: 'button', class: 'primary play', onclick: player.toggle}, 'Play');
   const speedChoice = element('select', {'aria-label': 'Speed', onchange: () => player.speed = Number(speedChoice.value)},
     speeds.map(([value, name]) => element('option', {value}, name)));
@@ -47,16 +47,16 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
 
   function draw() {
     const state = run.states[player.count];
-    const isCalm = player.isCalm = stillness.matches;
-    const isMoving = stage.draw(state, isCalm ? [] : player.underWay(), isCalm);
+    const prefersReducedMotion = player.prefersReducedMotion = reducedMotion.matches;
+    const isMoving = stage.draw(state, prefersReducedMotion ? [] : player.inFlight(), prefersReducedMotion);
     logs.draw(state);
     history.draw(player.lineAt(player.count));
     timeline.show(player.time);
-    clock.value = secondsOf(player.time);
-    if (said.textContent !== (state.said ?? '')) fill(said, state.said);
+    clock.value = formatSeconds(player.time);
+    if (caption.textContent !== (state.caption ?? '')) fill(caption, state.caption);
     playButton.textContent = player.isPlaying ? 'Pause' : 'Play';
-    if (player.isStill() && rested !== momentOf(player)) {
-      rested = momentOf(player);
+    if (player.isStill() && rested !== momentKey(player)) {
+      rested = momentKey(player);
 
       // Debounce: dragging the slider fires on every frame, and browsers rate-limit URL changes.
       clearTimeout(resting);
@@ -76,7 +76,7 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
 
   fill(root,
     element('section', {class: 'theatre', 'aria-label': 'Replay'},
-      element('div', {class: 'card scene'}, said, stage.root, element('div', {class: 'toolbar topics'}, choices)),
+      element('div', {class: 'card scene'}, caption, stage.root, element('div', {class: 'toolbar topics'}, choices)),
       element('div', {class: 'card told'}, element('h2', null, 'What just happened'), history.root),
       element('div', {class: 'card controls'},
         element('div', {class: 'toolbar'},
@@ -109,7 +109,7 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
 
   document.addEventListener('keydown', press);
   player.seek(at ?? run.begin, count);
-  rested = momentOf(player);
+  rested = momentKey(player);
   return () => {
     clearTimeout(resting);
     document.removeEventListener('keydown', press);
@@ -119,4 +119,4 @@ export function showRun(root, recording, {at, count, speed, hidden, overview}, o
   };
 }
 
-const momentOf = ({time, count}) => `${time} ${count}`;
+const momentKey = ({time, count}) => `${time} ${count}`;
