@@ -17,6 +17,14 @@ public sealed class JsonGatewayTests
             Header + ""","kvs":[{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy"}],"count":"1"}"""));
     }
 
+    [Fact]
+    public async Task Defragment_returns_an_empty_response()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        (await client.PostAsync("/v3/maintenance/defragment", "")).ShouldBe(Ok("{}"));
+    }
+
     [Theory]
     [InlineData("/v3/kv/put", """{"key":"YQ=="}""")]
     [InlineData("/v3/kv/range", """{"key":"YQ=="}""")]
@@ -24,7 +32,6 @@ public sealed class JsonGatewayTests
     [InlineData("/v3/kv/txn", "{}")]
     [InlineData("/v3/kv/compaction", """{"revision":1}""")]
     [InlineData("/v3/maintenance/status", "")]
-    [InlineData("/v3/maintenance/defragment", "")]
     [InlineData("/v3/maintenance/hash", "")]
     [InlineData("/v3/maintenance/hashkv", "")]
     [InlineData("/v3/auth/status", "")]
