@@ -1,6 +1,5 @@
 using System.Globalization;
 using ActorQuorum.Cli.Client;
-using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Bench;
@@ -37,33 +36,4 @@ internal sealed class LoadTarget
     public int ValueBytes { get; }
 
     public RequestTemplate Template(LoadKind kind) => kind == LoadKind.Put ? _put : _get;
-}
-
-internal sealed record LoadPlan
-{
-    public required string Kind { get; init; }
-
-    public required string[] Endpoints { get; init; }
-
-    public TlsClient? Tls { get; init; }
-
-    public string? Token { get; init; }
-
-    public required Keyspace Keyspace { get; init; }
-
-    public required int Clients { get; init; }
-
-    public required int Connections { get; init; }
-
-    public required TimeSpan Warmup { get; init; }
-
-    public required TimeSpan Duration { get; init; }
-
-    public required int ValueBytes { get; init; }
-
-    public required int Keys { get; init; }
-
-    public required double ReadShare { get; init; }
-
-    public required bool IsSerializable { get; init; }
 }

@@ -138,7 +138,7 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
 
-    internal string LogDirectory => DataDirectories.DataDirectory.GetLogDirectory(_options.DataDirectory, _era);
+    internal string LogDirectory => DataDirectory.GetLogDirectory(_options.DataDirectory, _era);
 
     internal SimulatedDisk Disk { get; private set; }
 

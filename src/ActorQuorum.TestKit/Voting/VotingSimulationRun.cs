@@ -1,28 +1,7 @@
-using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.TestKit.Voting;
-
-internal sealed record VotingSimulationOptions
-{
-    /// <summary>Determines all random choices.</summary>
-    public required ulong Seed { get; init; }
-
-    public int Nodes { get; init; } = 5;
-
-    /// <summary>How long faults occur, in virtual time.</summary>
-    public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
-
-    public ImmutableArray<VotingFaultKind> Faults { get; init; } = VotingNemesis.All;
-
-    /// <summary>Receives every event as text; null for none.</summary>
-    public TextWriter? Trace { get; init; }
-}
-
-/// <summary>The result of a run. <c>SettleTime</c> is the time from the end of the faults until all nodes agreed.</summary>
-internal sealed record VotingSimulationReport(
-    ulong Seed, ulong TraceHash, TimeSpan VirtualTime, TimeSpan SettleTime, long Steps, VotingCoverage Coverage);
 
 /// <summary>
 /// A run of the constant election. First, faults are injected and all invariants are checked at every step (safety). Then the

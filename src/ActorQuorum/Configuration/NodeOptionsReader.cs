@@ -156,7 +156,7 @@ public static class NodeOptionsReader
 
         // No member can have this name, because it is too long.
         var impossibleName = new string('-', MembersReader.MaxNameLength + 1);
-        return DataDirectory.Resolve(configured, Node(impossibleName).Text("data-dir"), nodeName, Node(null).OptionalText("name"));
+        return DataDirectoryResolver.Resolve(configured, Node(impossibleName).Text("data-dir"), nodeName, Node(null).OptionalText("name"));
 
         SettingsSection Node(string? name) =>
             new SettingsSection("", Merge(file, name, start), ReferenceConfiguration.Values, start).Section("node");

@@ -64,7 +64,7 @@ public sealed class TraceTests
     [Fact]
     public void Every_command_is_documented_and_used_in_a_trace()
     {
-        var manual = File.ReadAllText(Path.Combine(TraceFolder.Root, "docs", "traces.md"));
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "traces.md"));
         var blocks = TraceFolder.Files().SelectMany(f => TraceFile.Parse(f, Read(f)).Blocks);
         var used = blocks.Select(b => TraceCommand.Parse(b.Command).Name).ToHashSet();
         foreach (var (name, (usage, _)) in TraceInterpreter.Commands)

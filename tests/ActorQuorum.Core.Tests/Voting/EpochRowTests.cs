@@ -30,7 +30,7 @@ public sealed class EpochRowTests
         _cluster.Masters.Length.ShouldBe(2);
         var olderEpoch = _cluster["A"].Core.ActingEpoch;
         _cluster.Heal();
-        _cluster.RunUntil(() => Agree("A", 2), 5, "the formations merge");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "the formations merge");
         _cluster["B"].Roles.Last(change => change.From == VotingRole.Master).To.ShouldBe(VotingRole.None);
         _cluster["A"].Core.ActingEpoch.Formation.ShouldBe(olderEpoch.Formation);
         _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(olderEpoch.Counter, "B had already used the same counter");
@@ -41,11 +41,11 @@ public sealed class EpochRowTests
     public void Epochs_increase_across_a_restart_of_all_nodes()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         var before = _cluster["A"].Core.ActingEpoch;
         foreach (var node in _cluster.Running.ToArray()) node.Crash();
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         _cluster["A"].Core.ActingEpoch.Counter.ShouldBeGreaterThan(before.Counter);
         _cluster["A"].Core.ActingEpoch.Formation.ShouldNotBe(before.Formation);
     }
@@ -66,7 +66,7 @@ public sealed class EpochRowTests
     public void A_paused_master_is_not_the_master_after_the_pause()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         var epoch = _cluster["A"].Core.ActingEpoch;
         _cluster["A"].Pause(3);
         _cluster.RunUntil(() => _cluster["B"].IsActing, 2, "B acts");
@@ -75,9 +75,4 @@ public sealed class EpochRowTests
         _cluster["A"].Core.ActingEpoch.ShouldNotBe(epoch);
         _cluster.Running.Count().ShouldBe(3);
     }
-
-    private bool Agree(string master, int members) =>
-        _cluster.Running.Count() == members && _cluster[master].IsActing && _cluster.Masters.Length == 1
-        && _cluster.Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
-            && node.Core.Roster.Contains(node.Self.Id));
 }

@@ -13,7 +13,7 @@ public sealed class LeavingRowTests
     public void A_goodbye_is_repeated_until_it_is_answered()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         _cluster.Cut(["C"], ["A", "B"]);
         _cluster["C"].Leave();
         _cluster.RunFor(0.3);
@@ -30,7 +30,7 @@ public sealed class LeavingRowTests
     public void A_node_stops_soon_even_if_its_goodbye_is_not_answered()
     {
         _cluster.StartMany(2);
-        _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "two agree");
         _cluster.Cut(["A"], ["B"]);
         _cluster["B"].Leave();
         _cluster.RunUntil(() => !_cluster["B"].IsRunning, 1.2, "B stops");
@@ -41,7 +41,7 @@ public sealed class LeavingRowTests
     public void A_silent_node_is_lost_as_fast_as_a_stopped_one()
     {
         _cluster.StartMany(4);
-        _cluster.RunUntil(() => Agree("A", 4), 5, "four agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 4), 5, "four agree");
         _cluster.Cut(["D"], ["A", "B", "C"]);
         _cluster.RunFor(1.2);
         _cluster["A"].Core.Others.Single(other => other.Member.Name == "D").State.ShouldBe(MemberState.Lost);
@@ -53,16 +53,11 @@ public sealed class LeavingRowTests
     public void An_isolated_master_stops_acting_before_the_next_one_acts()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         _cluster.Cut(["A"], ["B", "C"]);
         var stopped = _cluster.RunUntil(() => !_cluster["A"].IsActing, 1, "A stops");
         stopped.ShouldBeLessThanOrEqualTo(TimeSpan.FromSeconds(0.55), "the deadline is checked once per tick");
         _cluster.RunUntil(() => _cluster["B"].IsActing, 2, "B acts");
         (_cluster["B"].Core.ActingEpoch.Counter > 1).ShouldBeTrue();
     }
-
-    private bool Agree(string master, int members) =>
-        _cluster.Running.Count() == members && _cluster[master].IsActing && _cluster.Masters.Length == 1
-        && _cluster.Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
-            && node.Core.Roster.Contains(node.Self.Id));
 }

@@ -86,6 +86,18 @@ public sealed class LimitTests
         node.Disconnected.ShouldBe([A.Id]);
     }
 
+    [Fact]
+    public void Too_many_members_are_refused()
+    {
+        var cluster = new VotingCoreCluster();
+        for (var i = 0; i < 3; i++) cluster.Start($"n{i}", configure: options => options with { MaxMembers = 3 });
+        cluster.RunUntil(() => cluster.Running.All(node => node.Master is not null), 5, "three agree");
+        cluster.Start("n3", configure: options => options with { MaxMembers = 3 });
+        cluster.RunFor(3);
+        cluster["n0"].Events.ShouldContain(e => e is MemberRefused && ((MemberRefused)e).Why == RefusalReason.Full);
+        cluster["n0"].Core.Roster.Members.Length.ShouldBe(3);
+    }
+
     private static VotingCoreRig Limited()
     {
         var node = new VotingCoreRig(new() { Self = B, MaxMembers = MemberLimit, OnMinority = OnMinority.Wait });

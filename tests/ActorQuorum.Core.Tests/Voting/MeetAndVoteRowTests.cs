@@ -16,7 +16,7 @@ public sealed class MeetAndVoteRowTests
         _cluster.LostDatagrams = 1000;
         var nodes = _cluster.StartMany(4);
         for (var i = 1; i < 4; i++) nodes[i].Handle(new PeerFound(nodes[0].Self));
-        _cluster.RunUntil(() => Agree("A", 4), 5, "all agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 4), 5, "all agree");
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class MeetAndVoteRowTests
     public void Nodes_started_in_the_same_millisecond_agree()
     {
         foreach (var name in new[] { "C", "A", "B" }) _cluster.Start(name);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "A is the master because of its name");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "A is the master because of its name");
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public sealed class MeetAndVoteRowTests
         _cluster.Start("C", 9002, configure: ByPort);
         _cluster.Start("D", 8000, configure: ByPort);
         _cluster.RunUntil(() => _cluster.Masters.Length == 1, 8, "there is one master");
-        _cluster.RunUntil(() => Agree("A", 2), 5, "A and B stay");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "A and B stay");
         _cluster["C"].Stop!.Reason.ShouldBe(VotingStopReason.NoMajority);
         _cluster["D"].Stop!.Text.ShouldContain("the largest group stays");
     }
@@ -57,9 +57,4 @@ public sealed class MeetAndVoteRowTests
     private static VotingMember Member(string name, string host, int port) => new(new MemberId((ulong)port), name, host, port, 1000);
 
     private static VotingOptions ByPort(VotingOptions options) => options with { Metric = VotingMetric.LowestPort };
-
-    private bool Agree(string master, int members) =>
-        _cluster.Running.Count() == members && _cluster[master].IsActing && _cluster.Masters.Length == 1
-        && _cluster.Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
-            && node.Core.Roster.Contains(node.Self.Id));
 }

@@ -13,7 +13,7 @@ public sealed class MinorityRowTests
     public void Three_of_five_nodes_keep_running_but_two_of_five_stop()
     {
         _cluster.StartMany(5);
-        _cluster.RunUntil(() => Agree("A", 5), 5, "five agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 5), 5, "five agree");
         _cluster["D"].Crash();
         _cluster["E"].Crash();
         _cluster.RunFor(3);
@@ -29,13 +29,13 @@ public sealed class MinorityRowTests
     public void A_node_that_crashes_repeatedly_counts_as_one_lost_node()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         for (var times = 1; times <= 5; times++)
         {
             _cluster["C"].Crash();
             _cluster.RunFor(times * 0.4);
             _cluster.Start("C", 9000 + times);
-            _cluster.RunUntil(() => Agree("A", 3), 5, $"C has returned {times} times");
+            _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, $"C has returned {times} times");
         }
 
         _cluster["A"].Core.Others.ShouldAllBe(other => other.State == MemberState.Live);
@@ -47,7 +47,7 @@ public sealed class MinorityRowTests
     public void A_partition_does_not_get_a_majority_from_new_nodes()
     {
         _cluster.StartMany(3);
-        _cluster.RunUntil(() => Agree("A", 3), 5, "three agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
         _cluster.Cut(["A", "B"], ["C", "D", "E"]);
         _cluster.Start("D");
         _cluster.Start("E");
@@ -68,13 +68,13 @@ public sealed class MinorityRowTests
             _cluster.RunFor(0.01);
         }
 
-        _cluster.RunUntil(() => Agree("A", 4), 5, "four agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 4), 5, "four agree");
         _cluster.Cut(["A", "B"], ["C", "D"]);
         _cluster.RunFor(5);
         _cluster.Running.Count().ShouldBe(4);
         _cluster.Masters.ShouldBeEmpty();
         _cluster.Heal();
-        _cluster.RunUntil(() => Agree("A", 4), 5, "four agree again");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 4), 5, "four agree again");
     }
 
     [Fact]
@@ -83,18 +83,13 @@ public sealed class MinorityRowTests
     {
         _cluster.Start("A", configure: Waiting);
         _cluster.Start("B", configure: Waiting);
-        _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "two agree");
         _cluster["B"].Crash();
         _cluster.RunFor(10);
         _cluster.Masters.ShouldBeEmpty();
         _cluster.Start("B", 9999, configure: Waiting);
-        _cluster.RunUntil(() => Agree("A", 2), 5, "two agree again");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "two agree again");
     }
 
     private static VotingOptions Waiting(VotingOptions options) => options with { OnMinority = OnMinority.Wait };
-
-    private bool Agree(string master, int members) =>
-        _cluster.Running.Count() == members && _cluster[master].IsActing && _cluster.Masters.Length == 1
-        && _cluster.Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
-            && node.Core.Roster.Contains(node.Self.Id));
 }

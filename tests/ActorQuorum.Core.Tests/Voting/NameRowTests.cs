@@ -13,7 +13,7 @@ public sealed class NameRowTests
     public void A_node_with_a_duplicate_name_is_refused_and_told_why()
     {
         _cluster.StartMany(2);
-        _cluster.RunUntil(() => Agree("A", 2), 5, "two agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn("A", 2), 5, "two agree");
         _cluster.Start("B", 9000, "10.0.0.99");
         _cluster.RunUntil(() => !_cluster["B"].IsRunning, 2, "the second B stops");
         _cluster["B"].Stop!.Reason.ShouldBe(VotingStopReason.NameTaken);
@@ -44,12 +44,7 @@ public sealed class NameRowTests
         _cluster.Start(longest);
         _cluster.RunFor(0.01);
         _cluster.Start(name);
-        _cluster.RunUntil(() => Agree(longest, 2), 5, "both agree");
+        _cluster.RunUntil(() => _cluster.AgreesOn(longest, 2), 5, "both agree");
         Should.Throw<ArgumentException>(() => _cluster.Start(longest + "x")).Message.ShouldContain("301 characters");
     }
-
-    private bool Agree(string master, int members) =>
-        _cluster.Running.Count() == members && _cluster[master].IsActing && _cluster.Masters.Length == 1
-        && _cluster.Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
-            && node.Core.Roster.Contains(node.Self.Id));
 }

@@ -1,5 +1,4 @@
 using ActorQuorum.KeyValues.Etcd;
-using Google.Protobuf;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
@@ -45,27 +44,5 @@ public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
             },
             _ => Get("k", ToTheEnd),
         };
-    }
-}
-
-/// <summary>etcd returns leases and their keys in any order, and the remaining time depends on the moment of the call.</summary>
-internal static class LeaseResponses
-{
-    /// <summary>Sorts an answer, and removes the remaining time of a lease that exists.</summary>
-    public static void Normalize(IMessage answer)
-    {
-        if (answer is LeaseLeasesResponse all)
-        {
-            LeaseStatus[] sorted = [.. all.Leases.OrderBy(lease => lease.ID)];
-            all.Leases.Clear();
-            all.Leases.Add(sorted);
-        }
-        else if (answer is LeaseTimeToLiveResponse lease)
-        {
-            ByteString[] sorted = [.. lease.Keys.OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal)];
-            lease.Keys.Clear();
-            lease.Keys.Add(sorted);
-            lease.TTL = Math.Min(lease.TTL, 0);
-        }
     }
 }

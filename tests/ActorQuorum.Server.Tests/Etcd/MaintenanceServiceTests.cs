@@ -1,4 +1,5 @@
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Runtime;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;
@@ -82,6 +83,31 @@ public sealed class MaintenanceServiceTests
     {
         await using var rig = await ServerRig.OpenAsync();
         (await rig.Client.CallAsync(Service + "Defragment", new DefragmentRequest())).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task The_status_reports_the_state_of_the_node()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        var status = (await rig.Client.CallAsync(ServerRig.Status, new StatusRequest())).Read(StatusResponse.Parser);
+        status.Header = null;
+        status.ShouldBe(new StatusResponse
+        {
+            Version = "3.5.13", DbSize = 12_345, DbSizeInUse = 12_345, Leader = 0xA1, RaftIndex = 1, RaftTerm = 7, RaftAppliedIndex = 0,
+            ProductVersion = ProductVersion.Text,
+        });
+    }
+
+    [Fact]
+    public async Task The_status_lists_errors_if_the_node_has_no_leader_and_cannot_vote()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        rig.Node.Leader = MemberId.None;
+        rig.Node.CanVote = false;
+        var status = (await rig.Client.CallAsync(ServerRig.Status, new StatusRequest())).Read(StatusResponse.Parser);
+        status.Leader.ShouldBe(0UL);
+        status.Errors.Count.ShouldBe(2);
+        status.Errors[0].ShouldBe("etcdserver: no leader");
     }
 
     private static async Task<HashKVResponse> HashAsync(ServerRig rig, long revision) =>

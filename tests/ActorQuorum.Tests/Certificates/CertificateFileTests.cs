@@ -58,9 +58,8 @@ public sealed class CertificateFileTests : IDisposable
         using var other = _authority.IssueForUser("alice", s_now.AddHours(-1), s_now.AddHours(1));
         using var key = other.GetECDsaPrivateKey()!;
         var (certificate, keyFile) = (Write("a.crt", _certificate.ExportCertificatePem()), Write("a.key", key.ExportPkcs8PrivateKeyPem()));
-        CertificateFile.IsUnreadable(
-            Should.Throw<Exception>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null)))
-            .ShouldBeTrue();
+        var error = Should.Throw<Exception>(() => CertificateFile.ReadWithPrivateKey(certificate, keyFile, password: null));
+        CertificateFile.IsUnreadable(error).ShouldBeTrue();
     }
 
     [Fact]

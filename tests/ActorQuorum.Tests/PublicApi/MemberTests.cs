@@ -124,6 +124,13 @@ public sealed class MemberTests
             () => cluster["n1"].AttachAsync([new("n4", "n4:1")], TimeSpan.FromSeconds(seconds)).InTime());
     }
 
+    [Fact]
+    public async Task The_members_are_sorted_by_name()
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(3);
+        cluster["n2"].Members.Select(member => member.Name).ShouldBe(["n1", "n2", "n3"]);
+    }
+
     private static async Task ShouldBeRefusedAsync(QuorumError error, Func<Task> change) =>
         (await Should.ThrowAsync<QuorumException>(() => change().InTime())).Error.ShouldBe(error);
 }

@@ -140,8 +140,8 @@ public sealed class ScriptRunTests : IDisposable
     private Task RunAsync(string body, ScriptRole? role = null, TimeSpan? timeout = null, TimeProvider? time = null)
     {
         SkipWithoutShell();
-        return new ScriptRunner(
-            role?.Leader is { Length: > 0 } name ? name : "n1", "shop", timeout ?? LongTimeout, time ?? TimeProvider.System, _log)
+        var nodeName = role?.Leader is { Length: > 0 } name ? name : "n1";
+        return new ScriptRunner(nodeName, "shop", timeout ?? LongTimeout, time ?? TimeProvider.System, _log)
             .RunAsync(_shell.Script(body), role ?? LeaderRole()).InTime();
     }
 }

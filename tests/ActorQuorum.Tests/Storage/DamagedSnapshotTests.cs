@@ -5,7 +5,6 @@ using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
-using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 

@@ -236,7 +236,7 @@ public sealed class JoinFileTests
     private static void Start(SimulatedDisk disk, NodeOptions options)
     {
         var identity = NodeIdentity.Find(disk, options);
-        ActorQuorum.DataDirectories.DataDirectory
+        DataDirectory
             .Open(disk, options.DataDirectory, identity.ClusterId, identity.Self.Id, identity.Self.Name, () => 7)
             .Dispose();
     }

@@ -7,7 +7,6 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.Processors;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
-using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 

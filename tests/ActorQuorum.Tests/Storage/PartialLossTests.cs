@@ -5,7 +5,6 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.TestKit.Disk;
-using DataDirectory = ActorQuorum.DataDirectories.DataDirectory;
 
 namespace ActorQuorum.Tests.Storage;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
-using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 
@@ -67,18 +66,4 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
     public TimeSpan Timeout(ParseResult parsed) => _timeout.GetValue(parsed);
 
     public OutputFormat Format(ParseResult parsed) => _output.GetValue(parsed);
-}
-
-internal sealed class NamespaceOption
-{
-    private readonly Option<Keyspace?> _option = new("--namespace")
-    {
-        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, etcd's own keys].",
-        HelpName = "NAME",
-        CustomParser = Keyspace.Parse,
-    };
-
-    public void AddTo(Command command) => command.Add(_option);
-
-    public Keyspace GetValue(ParseResult parsed) => parsed.GetValue(_option) ?? Keyspace.Default;
 }

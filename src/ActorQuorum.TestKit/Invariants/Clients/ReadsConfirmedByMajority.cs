@@ -55,8 +55,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         var (before, now) = (node.Core.MembershipAt(leadership.LastIndex), node.Core.Membership);
         Require(
             HasConfirmed(before) || HasConfirmed(now),
-            $"{node.Name} confirms a read in term {leadership.Term}, "
-            + $"but no majority of {Majority.Describe(now)} has answered round {round}");
+            $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Describe(now)} answered round {round}");
 
         bool HasConfirmed(Membership members) => Majority.IsReached(
             members, id => id == node.Id || leadership.HasConfirmed(id, members.GetIncarnation(id), round));

@@ -2,7 +2,6 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Core.Tests.Raft.Snapshots;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Raft.Members;
@@ -57,15 +56,15 @@ public sealed class PromotionTests
         leader.Change(7, Learn(4));
         var learner = cluster.Join();
         cluster.Run(TimeSpan.FromSeconds(1));
-        learner.Leader().ShouldBe(leader.Id);
+        learner.Core.Leader.ShouldBe(leader.Id);
         cluster.Isolate(learner);
         cluster.Run(CoreCluster.Timeout * 3);
-        learner.Leader().ShouldBe(MemberId.None);
+        learner.Core.Leader.ShouldBe(MemberId.None);
         learner.Role.ShouldBe(Role.Follower);
         learner.Term.ShouldBe(1);
         cluster.Reconnect(learner);
         cluster.Run(CoreCluster.Timeout);
-        learner.Leader().ShouldBe(leader.Id);
+        learner.Core.Leader.ShouldBe(leader.Id);
     }
 
     [Fact]

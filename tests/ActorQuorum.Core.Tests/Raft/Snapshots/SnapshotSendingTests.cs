@@ -40,7 +40,7 @@ public sealed class SnapshotSendingTests
         var transfer = cluster.Transfers.ShouldHaveSingleItem();
         transfer.Metadata.Index.ShouldBe(11);
         leader.Core.Followers[1].IsSnapshotting.ShouldBeTrue();
-        behind.Leader().ShouldBe(leader.Id, "heartbeats continue during the transfer");
+        behind.Core.Leader.ShouldBe(leader.Id, "heartbeats continue during the transfer");
         leader.Role.ShouldBe(Role.Leader);
         cluster.Run(TimeSpan.FromSeconds(1));
         behind.Snapshot.Index.ShouldBe(11);

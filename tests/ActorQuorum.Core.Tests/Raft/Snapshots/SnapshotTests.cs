@@ -246,8 +246,3 @@ public sealed class SnapshotTests
         node.Installing.ShouldNotBeNull();
     }
 }
-
-internal static class CoreNodeExtensions
-{
-    public static MemberId Leader(this CoreNode node) => node.Core.Leader;
-}

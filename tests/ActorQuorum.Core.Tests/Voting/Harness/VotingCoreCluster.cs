@@ -80,6 +80,12 @@ internal sealed class VotingCoreCluster(ulong seed = 1)
         }
     }
 
+    /// <summary>Whether all running nodes have this master and a stable roster of this size.</summary>
+    public bool AgreesOn(string master, int members) =>
+        Running.Count() == members && this[master].IsActing && Masters.Length == 1
+        && Running.All(node => node.Master == master && !node.Core.Roster.IsChanging && node.Core.Roster.Members.Length == members
+            && node.Core.Roster.Contains(node.Self.Id));
+
     public void Heal() => Cuts.Clear();
 
     public bool IsCut(string from, string to) => Cuts.Contains((from, to));

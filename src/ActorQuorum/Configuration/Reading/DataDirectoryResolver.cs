@@ -1,11 +1,11 @@
-namespace ActorQuorum.Configuration;
+namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
 /// Chooses the data directory of a node whose name comes from the command line. Several nodes may share a configuration file, but they
 /// must never share a directory. The configured directory is therefore used as is only if it is specific to this node. Otherwise the
 /// node's name is appended to the path, or replaces the last segment if that segment is the node name from the file.
 /// </summary>
-internal static class DataDirectory
+internal static class DataDirectoryResolver
 {
     /// <param name="configured">The configured directory, resolved with this node's name.</param>
     /// <param name="configuredForOtherName">The same setting resolved with another name, to detect whether it depends on the name.</param>

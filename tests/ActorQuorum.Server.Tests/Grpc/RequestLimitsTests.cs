@@ -6,55 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Grpc;
 
-public sealed class BudgetTests
+public sealed class RequestLimitsTests
 {
     private const int Size = MemoryBudget.CallBytes + 100;
     private readonly ManualTime _time = new();
-
-    [Fact]
-    public void A_quarter_of_the_budget_is_kept_for_small_reservations()
-    {
-        var budget = new MemoryBudget(limitBytes: 400_000);
-        budget.TryTake(200_000).ShouldBeTrue();
-        budget.TryTake(100_001).ShouldBeFalse();
-        budget.TryTake(100_000).ShouldBeTrue();
-        for (var i = 0; i < 10; i++) budget.TryTake(10_000).ShouldBeTrue();
-        budget.TryTake(1).ShouldBeFalse();
-        budget.TakenBytes.ShouldBe(400_000);
-    }
-
-    [Fact]
-    public async Task A_failed_large_reservation_does_not_make_small_ones_fail()
-    {
-        var budget = new MemoryBudget(limitBytes: 400_000);
-        using var cancellation = new CancellationTokenSource();
-        var attempts = Task.Run(() =>
-        {
-            while (!cancellation.IsCancellationRequested) budget.TryTake(500_000).ShouldBeFalse();
-        });
-        for (var i = 0; i < 1_000_000; i++)
-        {
-            budget.TryTake(1).ShouldBeTrue();
-            budget.Return(1);
-        }
-
-        await cancellation.CancelAsync();
-        await attempts.InTime();
-    }
-
-    [Fact]
-    public void A_child_budget_has_its_own_limit_and_counts_toward_its_parent()
-    {
-        var parent = new MemoryBudget(limitBytes: 1000);
-        var child = new MemoryBudget(limitBytes: 500, parent);
-        child.TryTake(501).ShouldBeFalse();
-        child.TryTake(400).ShouldBeTrue();
-        parent.TryTake(550).ShouldBeTrue();
-        child.TryTake(100).ShouldBeFalse();
-        (child.TakenBytes, parent.TakenBytes).ShouldBe((400, 950));
-        child.Return(400);
-        (child.TakenBytes, parent.TakenBytes).ShouldBe((0, 550));
-    }
 
     [Fact]
     public async Task Memory_is_released_when_a_client_stops_sending_its_message()

@@ -1,0 +1,18 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Keys;
+
+namespace ActorQuorum.Cli.Commands.Options;
+
+internal sealed class NamespaceOption
+{
+    private readonly Option<Keyspace?> _option = new("--namespace")
+    {
+        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, etcd's own keys].",
+        HelpName = "NAME",
+        CustomParser = Keyspace.Parse,
+    };
+
+    public void AddTo(Command command) => command.Add(_option);
+
+    public Keyspace GetValue(ParseResult parsed) => parsed.GetValue(_option) ?? Keyspace.Default;
+}

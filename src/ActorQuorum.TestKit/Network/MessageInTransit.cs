@@ -1,0 +1,7 @@
+namespace ActorQuorum.TestKit.Network;
+
+/// <summary>A message in the simulated network, as seen by a rule.</summary>
+/// <param name="From">The sender's name.</param>
+/// <param name="To">The receiver's name.</param>
+/// <param name="Kind">The type of the message, such as AppendEntries, RequestVote, Heartbeat or Forward.</param>
+public readonly record struct MessageInTransit(string From, string To, string Kind);

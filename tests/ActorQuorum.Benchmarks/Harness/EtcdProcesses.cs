@@ -1,0 +1,26 @@
+namespace ActorQuorum.Benchmarks.Harness;
+
+/// <summary>Three members of etcd with its default settings.</summary>
+internal sealed class EtcdProcesses : ThreeProcesses
+{
+    private const int ClientBase = 23_200;
+    private const int PeerBase = 23_300;
+
+    public override string Name => "etcd";
+
+    public override string[] Endpoints { get; } = [.. Enumerable.Range(1, 3).Select(i => $"127.0.0.1:{ClientBase + i}")];
+
+    protected override ChildProcess Launch(int index)
+    {
+        var (client, peer) = ($"http://{Endpoints[index]}", GetPeerUrl(index));
+        return new("etcd",
+        [
+            $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
+            $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
+            $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
+            $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={GetPeerUrl(i)}"))}",
+        ]);
+    }
+
+    private static string GetPeerUrl(int index) => $"http://127.0.0.1:{PeerBase + index + 1}";
+}

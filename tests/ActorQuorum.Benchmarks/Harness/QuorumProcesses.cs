@@ -1,0 +1,43 @@
+using ActorQuorum.Cli.Clusters;
+
+namespace ActorQuorum.Benchmarks.Harness;
+
+/// <summary>Three nodes of this build, started with <c>aq run</c>.</summary>
+internal sealed class QuorumProcesses : ThreeProcesses
+{
+    private const int BasePort = 23_100;
+    private readonly ClusterFiles _files;
+    private readonly string _settings;
+
+    /// <param name="settings">Settings that override the defaults on each node.</param>
+    public QuorumProcesses(string settings = "")
+    {
+        _settings = settings;
+        _files = ClusterFiles.In(Files.Path);
+        Endpoints = [.. _files.GetOrCreateMembers(3, BasePort).Select(member => member.Client)];
+        foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.GetConfigPath(name), settings);
+    }
+
+    public override string Name => "ActorQuorum";
+
+    public override string[] Endpoints { get; }
+
+    public static (string Peer, string Client) Fourth { get; } = ($"127.0.0.1:{BasePort + 4714}", $"127.0.0.1:{BasePort + 4}");
+
+    /// <summary>Starts the fourth node, which must already have been added to the cluster.</summary>
+    public ChildProcess Join(Action<string> onOutputLine)
+    {
+        var data = Path.Combine(Files.Path, "n4").Replace("\\", "\\\\", StringComparison.Ordinal);
+        var config = _files.GetConfigPath("n4");
+        File.WriteAllText(
+            config,
+            $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\n"
+            + $"actorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n"
+            + _settings);
+        return new("dotnet", [Command, "run", "-c", config, "--join", Endpoints[0]], onOutputLine);
+    }
+
+    private static string Command { get; } = Path.Combine(AppContext.BaseDirectory, "aq.dll");
+
+    protected override ChildProcess Launch(int index) => new("dotnet", [Command, "run", "-c", _files.GetConfigPath($"n{index + 1}")]);
+}

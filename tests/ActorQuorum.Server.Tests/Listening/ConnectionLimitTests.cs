@@ -1,0 +1,99 @@
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Configuration;
+using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Server.Listening;
+using ActorQuorum.Server.Tests.Http;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorQuorum.Server.Tests.Listening;
+
+[Trait("Row", "RN-8")]
+public sealed class ConnectionLimitTests
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
+    private static readonly PutRequest s_put = new() { Key = ByteString.CopyFromUtf8("k") };
+
+    [Fact]
+    public async Task Connections_of_both_protocols_share_one_limit()
+    {
+        await using var rig = await ServerRig.OpenAsync(new LimitOptions { PendingRequests = 2 });
+        using var json = new JsonClient(rig.Server.Address);
+        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        (await json.GetAsync("/version")).Status.ShouldBe(200);
+        rig.Server.Connections.ShouldBe(2);
+
+        (await RequestOnNewConnectionAsync(rig)).ShouldBe("");
+        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+
+        json.Dispose();
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "one connection has ended");
+        using var next = new JsonClient(rig.Server.Address);
+        (await next.GetAsync("/version")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_new_connection_replaces_the_one_that_has_been_silent_for_the_longest_time()
+    {
+        await using var rig = await ServerRig.OpenAsync(new LimitOptions { PendingRequests = 3 });
+        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        using var oldest = await RawClient.ConnectAsync(rig);
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 2, "the connection is accepted");
+        using var newest = await RawClient.ConnectAsync(rig);
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 3, "the connection is accepted");
+
+        using var json = new JsonClient(rig.Server.Address);
+        (await json.GetAsync("/version")).Status.ShouldBe(200);
+        (await RawClient.ReadToEndAsync(oldest)).ShouldBe("");
+        await newest.GetStream().WriteAsync("GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray());
+        (await RawClient.ReadToEndAsync(newest)).ShouldStartWith("HTTP/1.1 200 OK\r\n");
+        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(8192, 1_048_576, 8192)]
+    [InlineData(8192, 4096, 3072)]
+    [InlineData(8192, 1024, 768)]
+    [InlineData(8192, 300, 75)]
+    [InlineData(100, 1024, 100)]
+    public void The_connection_limit_leaves_file_descriptors_for_the_log(int configured, int files, int connections) =>
+        ConnectionLimit.Calculate(configured, files).ShouldBe(connections);
+
+    [Theory]
+    [InlineData("Max open files            1024                 524288               files     ", 1024)]
+    [InlineData("Max open files            unlimited            unlimited            files     ", null)]
+    [InlineData("Max file locks            unlimited            unlimited            locks     ", null)]
+    public void The_limit_of_open_files_is_read_from_the_system(string line, int? files) =>
+        ConnectionLimit.ReadOpenFiles(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
+
+    [Fact]
+    [Trait("Issue", "15.8")]
+    public async Task At_the_limit_a_connection_is_accepted_only_after_another_closes()
+    {
+        var flood = new ConnectionFlood();
+        using var port = new SharedPort(
+            flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_timeout, TimeProvider.System);
+        await using var http2 = await port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        var acceptedCount = flood.Accepted.Count;
+        acceptedCount.ShouldBeInRange(6, 10);
+
+        flood.Accepted[0].Close();
+        await flood.WaitForAcceptAsync(acceptedCount + 1).WaitAsync(s_timeout);
+    }
+
+    private static async Task<string> RequestOnNewConnectionAsync(ServerRig rig)
+    {
+        try
+        {
+            using var third = await RawClient.ConnectAsync(rig);
+            await third.GetStream().WriteAsync("GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray());
+            return await RawClient.ReadToEndAsync(third);
+        }
+        catch (Exception reset) when (reset is IOException or SocketException)
+        {
+            // The server reset the connection before the request was sent.
+            return "";
+        }
+    }
+}
