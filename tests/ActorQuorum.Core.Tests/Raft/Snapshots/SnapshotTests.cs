@@ -183,7 +183,11 @@ public sealed class SnapshotTests
         var state = new HardState(1, MemberId.None, true, CoreCluster.View(3));
         var node = CoreCluster.From(3, _ => new(
             state,
-            [CreateConfigEntry(5, 1, new(CoreCluster.View(2))), CreateConfigEntry(6, 1, new(CoreCluster.View(3))), CreateConfigEntry(7, 1, new(CoreCluster.View(1)))])
+            [
+                CreateConfigEntry(5, 1, new(CoreCluster.View(2))),
+                CreateConfigEntry(6, 1, new(CoreCluster.View(3))),
+                CreateConfigEntry(7, 1, new(CoreCluster.View(1))),
+            ])
         {
             Base = new(4, 1, false), Snapshot = new(6, 1, new(CoreCluster.View(3)), CoreCluster.View(3)),
         })[1];
@@ -241,9 +245,4 @@ public sealed class SnapshotTests
         node.Receive(new SnapshotTransfer(node.Cluster[2], node.Id, Math.Max(node.Term, term), arrived.Metadata, []));
         node.Installing.ShouldNotBeNull();
     }
-}
-
-internal static class CoreNodeExtensions
-{
-    public static MemberId Leader(this CoreNode node) => node.Core.Leader;
 }
