@@ -13,38 +13,45 @@ namespace ActorQuorum.Cli;
 /// <summary>The command line with all its commands. An error prints one line and sets the exit code.</summary>
 internal static class CommandLine
 {
-    public static RootCommand Build()
+    private static readonly (string Name, Func<Command> Build)[] s_commands =
+    [
+        ("run", RunCommand.Build),
+        ("cluster", ClusterCommand.Build),
+        ("vote", VoteCommand.Build),
+        ("put", KeyCommands.BuildPut),
+        ("get", KeyCommands.BuildGet),
+        ("del", KeyCommands.BuildDelete),
+        ("txn", TxnCommand.Build),
+        ("watch", WatchCommand.Build),
+        ("compact", KeyCommands.BuildCompact),
+        ("lease", LeaseCommand.Build),
+        ("lock", LockCommand.Build),
+        ("elect", ElectCommand.Build),
+        ("status", StatusCommand.Build),
+        ("members", MembersCommand.Build),
+        ("member", MemberCommand.Build),
+        ("user", UserCommand.Build),
+        ("role", RoleCommand.Build),
+        ("auth", AuthCommand.Build),
+        ("debug", DebugCommand.Build),
+        ("snapshot", SnapshotCommand.Build),
+        ("solo", SoloCommand.Build),
+        ("reset", ResetCommand.Build),
+        ("recover", SoloCommand.BuildRecover),
+        ("certs", CertsCommand.Build),
+        ("bench", BenchCommand.Build),
+        ("simulate", SimulateCommand.Build),
+        ("completion", CompletionCommand.Build),
+    ];
+
+    /// <summary>Builds only the given command, which saves startup time and memory. If there is no such command, builds all.</summary>
+    public static RootCommand Build(string? only = null)
     {
-        var root = new RootCommand("ActorQuorum: a few nodes elect one leader, keep one replicated log, and never disagree.")
-        {
-            RunCommand.Build(),
-            ClusterCommand.Build(),
-            VoteCommand.Build(),
-            KeyCommands.BuildPut(),
-            KeyCommands.BuildGet(),
-            KeyCommands.BuildDelete(),
-            TxnCommand.Build(),
-            WatchCommand.Build(),
-            KeyCommands.BuildCompact(),
-            LeaseCommand.Build(),
-            LockCommand.Build(),
-            ElectCommand.Build(),
-            StatusCommand.Build(),
-            MembersCommand.Build(),
-            MemberCommand.Build(),
-            UserCommand.Build(),
-            RoleCommand.Build(),
-            AuthCommand.Build(),
-            DebugCommand.Build(),
-            SnapshotCommand.Build(),
-            SoloCommand.Build(),
-            ResetCommand.Build(),
-            SoloCommand.BuildRecover(),
-            CertsCommand.Build(),
-            BenchCommand.Build(),
-            SimulateCommand.Build(),
-            CompletionCommand.Build(),
-        };
+        var root = new RootCommand("ActorQuorum: a few nodes elect one leader, keep one replicated log, and never disagree.");
+        var isKnown = Array.Exists(s_commands, command => command.Name == only);
+        foreach (var (name, build) in s_commands)
+            if (!isKnown || name == only)
+                root.Add(build());
         HelpWithExamples.AddTo(root);
         return root;
     }
@@ -52,7 +59,8 @@ internal static class CommandLine
     public static async Task<int> RunAsync(string[] args)
     {
         // Values can begin with @. By default, the parser would treat them as names of response files.
-        var parsed = Build().Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parsed = Build(args.FirstOrDefault())
+            .Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // A misspelled option changes the meaning of all words after it, so the parser's own errors would be misleading.
         var hasParseError = parsed.Action is ParseErrorAction;
         if (parsed.Action is not HelpWithExamples

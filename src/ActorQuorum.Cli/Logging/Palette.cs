@@ -20,7 +20,10 @@ internal static class Palette
     /// <summary>Whether standard output is a terminal that supports colours (https://no-color.org).</summary>
     public static bool IsEnabled =>
         !Console.IsOutputRedirected && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))
-        && Environment.GetEnvironmentVariable("TERM") != "dumb" && Spectre.Console.AnsiConsole.Profile.Capabilities.Ansi;
+        && Environment.GetEnvironmentVariable("TERM") != "dumb" && SupportsAnsi;
+
+    // A separate property, so that a node without a terminal does not load Spectre.Console.
+    private static bool SupportsAnsi => Spectre.Console.AnsiConsole.Profile.Capabilities.Ansi;
 
     public static string Paint(LogLine line)
     {
