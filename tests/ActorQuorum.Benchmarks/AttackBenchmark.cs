@@ -22,43 +22,51 @@ internal static class AttackBenchmark
     private const int MaxOpenCalls = 800;
     private const int ValueBytes = 1_500_000;
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan s_maxTransactions = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_transactionTimeLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
     private static readonly ByteString s_large = ByteString.CopyFromUtf8("large");
 
-    public static async Task RunAsync(int transactions)
+    public static async Task RunAsync(int transactions, bool attacksFollower = false)
     {
         using var cluster = new QuorumProcesses();
         await cluster.StartAsync();
-        var leader = await cluster.FindLeaderAsync();
-        var (address, process) = (cluster.Endpoints[leader], cluster.Processes[leader]!);
+        var address = cluster.Endpoints[0];
         using (var endpoint = new Endpoint(address))
         {
             var put = new PutRequest { Key = s_large, Value = ByteString.CopyFrom(new byte[ValueBytes]) };
             await endpoint.CallAsync((node, options) => node.KV.PutAsync(put, options), s_timeout);
         }
 
-        await MeasureAsync("no attack", address, process, _ => Task.Delay(s_duration, CancellationToken.None));
-        await MeasureAsync($"{StalledRanges} ranges of {ValueBytes / 1e6} MB that nobody reads", address, process, stop => Task.WhenAll(Enumerable.Range(0, StalledConnections).Select(_ => StallAsync(address, stop))));
-        await MeasureAsync($"{SilentConnections} connections that say nothing", address, process, stop => StaySilentAsync(address, stop));
-        var sent = 0;
+        await MeasureAsync("no attack", s_duration, _ => Task.Delay(s_duration, CancellationToken.None));
         await MeasureAsync(
-            $"{transactions} small transactions with answers of {ValueBytes / 1e6} MB that nobody reads", address, process,
-            async stop => sent = (await Task.WhenAll(Enumerable.Range(0, TransactionConnections).Select(_ => TransactAsync(address, transactions / TransactionConnections, stop)))).Sum(),
-            s_maxTransactions);
-        Report.Line($"{sent} transactions were sent");
+            $"{StalledRanges} unread ranges of {ValueBytes / 1e6} MB", s_duration,
+            stop => Task.WhenAll(Enumerable.Range(0, StalledConnections).Select(_ => StallAsync(address, stop))));
+        await MeasureAsync($"{SilentConnections} silent connections", s_duration, stop => StaySilentAsync(address, stop));
+        await MeasureAsync($"small transactions with unread answers of {ValueBytes / 1e6} MB", s_transactionTimeLimit, async stop =>
+        {
+            var clock = Stopwatch.StartNew();
+            var sent = await Task.WhenAll(Enumerable.Range(0, TransactionConnections)
+                .Select(_ => TransactAsync(address, transactions / TransactionConnections, stop)));
+            Report.Line($"sent {sent.Sum()} of {transactions} transactions in {clock.Elapsed.TotalSeconds:0} s");
+        });
+
+        async Task MeasureAsync(string title, TimeSpan timeLimit, Func<CancellationToken, Task> attack)
+        {
+            var leader = await cluster.FindLeaderAsync();
+            address = cluster.Endpoints[attacksFollower ? (leader + 1) % cluster.Endpoints.Length : leader];
+            using var stop = new CancellationTokenSource(timeLimit);
+            var other = new OtherClient(address, cluster);
+            await other.WorkAsync(attack(stop.Token));
+            var election = await cluster.FindLeaderAsync() == leader ? "same leader" : "new leader";
+            Report.Line(
+                $"{title}: largest node {other.PeakBytes / 1e6:0} MB; {other.Puts.Count} puts, ",
+                $"p50 {Report.Median(other.Puts):0.0} ms, p99 {Report.Percentile(other.Puts, 0.99):0.0} ms; on a new connection ",
+                $"p50 {Report.Median(other.NewConnections):0.0} ms, p99 {Report.Percentile(other.NewConnections, 0.99):0.0} ms; ",
+                $"{other.Failures} failures; {election}");
+        }
     }
 
-    private static async Task MeasureAsync(string what, string address, ChildProcess node, Func<CancellationToken, Task> attack, TimeSpan? longest = null)
-    {
-        using var stop = new CancellationTokenSource(longest ?? s_duration);
-        var honest = new OtherClient(address, node);
-        var attacking = attack(stop.Token);
-        await honest.WorkAsync(attacking);
-        Report.Line($"{what}: node at most {honest.PeakBytes / 1e6:0} MB; {honest.Puts.Count} puts p50 {Report.Median(honest.Puts):0.0} ms, p99 {Report.Percentile(honest.Puts, 0.99):0.0} ms; with a new connection p50 {Report.Median(honest.NewConnections):0.0} ms, p99 {Report.Percentile(honest.NewConnections, 0.99):0.0} ms; {honest.Failures} failures");
-    }
-
-    /// <summary>Asks for a large value again and again, and reads no answer. Connects again when the node has closed the connection.</summary>
+    /// <summary>Requests a large value repeatedly without reading the responses. Reconnects if the node closes the connection.</summary>
     private static async Task StallAsync(string address, CancellationToken stop)
     {
         var range = WireFrame(new RangeRequest { Key = s_large });
@@ -72,7 +80,7 @@ internal static class AttackBenchmark
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // The node has closed the connection, or the attack ends.
+                // The node has closed the connection, or the attack is over.
             }
         }
     }
@@ -92,7 +100,7 @@ internal static class AttackBenchmark
         }
         catch (OperationCanceledException)
         {
-            // The attack ends.
+            // The attack is over.
         }
         finally
         {
@@ -100,7 +108,7 @@ internal static class AttackBenchmark
         }
     }
 
-    /// <summary>Sends transactions, and reads no answer. Returns how many were sent before the time was over.</summary>
+    /// <summary>Sends transactions without reading the responses. Returns how many were sent within the time limit.</summary>
     private static async Task<int> TransactAsync(string address, int count, CancellationToken stop)
     {
         var txn = new TxnRequest();
@@ -121,7 +129,7 @@ internal static class AttackBenchmark
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // The node has closed the connection, or the attack ends.
+                // The node has closed the connection, or the attack is over.
             }
         }
 
@@ -136,8 +144,8 @@ internal static class AttackBenchmark
         return frame;
     }
 
-    /// <summary>A client that puts small keys, and connects again now and then.</summary>
-    private sealed class OtherClient(string address, ChildProcess node)
+    /// <summary>A client that puts small keys, and periodically opens a new connection.</summary>
+    private sealed class OtherClient(string address, ThreeProcesses cluster)
     {
         private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(10);
         private const int PutsPerConnection = 20;
@@ -156,7 +164,7 @@ internal static class AttackBenchmark
             using var kept = new Endpoint(address);
             for (var i = 0; !attack.IsCompleted; i++)
             {
-                PeakBytes = Math.Max(PeakBytes, node.MemoryBytes);
+                PeakBytes = Math.Max(PeakBytes, cluster.Processes.Max(node => node!.MemoryBytes));
                 await PutAsync(kept, Puts);
                 if (i % PutsPerConnection == 0)
                 {

@@ -5,7 +5,7 @@ namespace ActorQuorum.Benchmarks;
 /// <summary>Measures the processor time and memory of a cluster without clients.</summary>
 internal static class IdleBenchmark
 {
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Settle = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
 
     public static async Task RunAsync()
@@ -22,7 +22,9 @@ internal static class IdleBenchmark
                 for (var i = 0; i < before.Length; i++)
                 {
                     var share = (cluster.Processes[i]!.ProcessorTime - before[i]) / Duration * 100;
-                    Report.Line($"idle, {cluster.Name}, {(i == leader ? "leader" : "follower")}: {share:0.00} % of a core, {cluster.Processes[i]!.MemoryBytes / 1e6:0} MB");
+                    Report.Line(
+                        $"idle, {cluster.Name}, {(i == leader ? "leader" : "follower")}: ",
+                        $"{share:0.00} % of a core, {cluster.Processes[i]!.MemoryBytes / 1e6:0} MB");
                 }
             }
         }

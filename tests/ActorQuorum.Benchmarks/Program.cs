@@ -23,7 +23,8 @@ const string Usage = """
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
-      attack [TXNS]        a node's memory and a well-behaved client's latency while other clients never read responses, open
+      attack [TXNS [follower]]
+                           a node's memory and a well-behaved client's latency while other clients never read responses, open
                            silent connections, or send TXNS transactions with large responses (default 1000000)
       all                  everything except compare, singleton and attack
     """;
@@ -68,6 +69,7 @@ switch (args)
     case ["watches", var rounds]: await WatchBenchmark.RunAsync(Number(rounds)); return 0;
     case ["attack"]: await AttackBenchmark.RunAsync(1_000_000); return 0;
     case ["attack", var transactions]: await AttackBenchmark.RunAsync(Number(transactions)); return 0;
+    case ["attack", var transactions, "follower"]: await AttackBenchmark.RunAsync(Number(transactions), attacksFollower: true); return 0;
     case ["all"]:
         Report.Machine();
         await EtcdBenchmark.RunAsync(3);

@@ -9,6 +9,7 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.Metrics;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;
@@ -18,11 +19,12 @@ namespace ActorQuorum.Actors;
 /// Also publishes role and membership changes.
 /// </summary>
 internal sealed partial class NodeActor(
-    NodeContext context, MemberId self, IPeers peers, NodeView view, RoleLog roles, PendingRequests pending, NodeTally tally, int turnLimit)
+    NodeContext context, MemberId self, IPeers peers, NodeView view, RoleLog roles, PendingRequests pending, NodeTally tally,
+    MemoryBudget memory, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {
     private readonly PendingRequests _pending = pending;
-    private readonly RequestOutbox _outbox = new(peers);
+    private readonly RequestOutbox _outbox = new(peers, memory);
     private ShutdownReason? _shutdown;
     private long _lastTermWithLeader;
 
@@ -182,6 +184,7 @@ internal sealed partial class NodeActor(
         }
 
         _outbox.Flush();
+        _outbox.DropWaiting();
         stopped();
     }
 }

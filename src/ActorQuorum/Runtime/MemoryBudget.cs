@@ -34,6 +34,13 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     public long TakenBytes => Interlocked.Read(ref _takenBytes);
 
+    /// <summary>
+    /// The same budget, for the parts of an answer that are copied into the final answer. A part is built only if its copy fits too.
+    /// </summary>
+    public MemoryBudget ForParts => field ??= new(limitBytes, this) { IsForParts = true };
+
+    private bool IsForParts { get; init; }
+
     /// <summary>The budget of a node: <c>limits.client-memory</c>, but at most a quarter of the memory that this process can use.</summary>
     public static MemoryBudget Create(LimitOptions limits) =>
         new(Math.Min(limits.ClientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
@@ -64,7 +71,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         parent?.Return(sizeBytes);
     }
 
-    public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(sizeBytes);
+    public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(IsForParts ? 2 * sizeBytes : sizeBytes);
 
     /// <summary>
     /// Allocates the array for an answer that is already charged to the budget. Starts a background garbage collection if many
@@ -73,6 +80,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public byte[] AllocateAnswer(int sizeBytes)
     {
+        if (parent is not null) return parent.AllocateAnswer(sizeBytes);
         if (sizeBytes >= LargeObjectBytes)
         {
             var collections = GC.CollectionCount(GC.MaxGeneration);
@@ -91,6 +99,6 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     public void ReturnAnswer(long sizeBytes)
     {
-        if (sizeBytes > SmallBytes) Return(sizeBytes);
+        if (sizeBytes > SmallBytes) Return(IsForParts ? 2 * sizeBytes : sizeBytes);
     }
 }

@@ -146,6 +146,7 @@ internal sealed partial class NodeInstance
             Compaction = options.Compaction,
             CheckInterval = options.Log.CheckInterval,
             Repair = repair,
+            Memory = services.Memory,
             ReserveBytes = options.Log.ReserveBytes,
             StorageLogger = loggers.CreateLogger("ActorQuorum.Storage"),
             MeasureDisk = options.Storage == StorageKind.Disk ? gauge.Measure : static () => DiskSpace.Enough,

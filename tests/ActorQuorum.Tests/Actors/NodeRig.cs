@@ -28,7 +28,7 @@ internal sealed class NodeRig
         MemberInfo[] members = [new(Self, "n1", "n1:1", "n1:2"), new(Other, "n2", "n2:1", "n2:2")];
         var view = new NodeView(1, members[0], members, Tally);
         _actor = _rig.Environment.Start("node", () => new NodeActor(
-            _rig.Context, Self, Peers, view, new(NullLogger.Instance, "n1", view.NameOf), Pending, Tally, turnLimit: 8)
+            _rig.Context, Self, Peers, view, new(NullLogger.Instance, "n1", view.NameOf), Pending, Tally, new(1 << 30), turnLimit: 8)
         {
             Leaderless = new(NullLogger.Instance, view, Peers),
             Validate = machine.Validate,

@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Requests;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Actors;
 
@@ -8,9 +9,22 @@ public sealed class RequestOutboxTests
     private const int MinFrameBytes = 64 << 10;
     private static readonly MemberId s_leader = new(2);
     private readonly RecordedPeers _peers = new();
+    private readonly MemoryBudget _memory = new(limitBytes: 44 << 20);
     private readonly RequestOutbox _outbox;
 
-    public RequestOutboxTests() => _outbox = new(_peers);
+    public RequestOutboxTests() => _outbox = new(_peers, _memory);
+
+    [Fact]
+    [Trait("Issue", "15.5")]
+    public void Queued_answers_count_against_the_memory_budget_until_they_are_sent_or_dropped()
+    {
+        for (var i = 0; i < 3; i++) Answer(4 << 20);
+        _memory.TakenBytes.ShouldBe(8 << 20);
+        _outbox.Tick();
+        _memory.TakenBytes.ShouldBe(4 << 20);
+        _outbox.DropWaiting();
+        _memory.TakenBytes.ShouldBe(0);
+    }
 
     [Fact]
     public void Requests_of_a_full_batch_that_was_not_sent_are_returned()

@@ -78,6 +78,18 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
+    [Trait("Issue", "15.5")]
+    public void A_part_is_not_built_if_the_complete_answer_would_not_fit()
+    {
+        _memory.TryTake(150_000).ShouldBeTrue();
+        var command = PutAndRead("a0");
+        var allocatedBytes = GC.GetAllocatedBytesForCurrentThread();
+        var result = _store.Apply(1, command);
+        (GC.GetAllocatedBytesForCurrentThread() - allocatedBytes).ShouldBeLessThan(ValueBytes);
+        result.Error.ShouldBe(Refusal.AnswerLost.Error);
+    }
+
+    [Fact]
     public async Task An_answer_counts_until_its_caller_has_it()
     {
         var result = _store.Apply(1, PutAndRead("a0"));

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Actors.Requests;
 
@@ -8,7 +9,7 @@ namespace ActorQuorum.Actors.Requests;
 /// Collects the requests and replies for other members during a turn of the NodeActor. Each member gets one message, because sending a
 /// message costs more than adding a small request to it.
 /// </summary>
-internal sealed class RequestOutbox(IPeers peers)
+internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
 {
     // Larger requests are sent immediately, so that the sender learns if they exceed the frame size. A full batch never does.
     private const int SmallBytes = 16 << 10;
@@ -18,14 +19,10 @@ internal sealed class RequestOutbox(IPeers peers)
     // Limits the large replies sent per tick. More could overflow the connection's queue, which would close the connection.
     private const int LargeRepliesBytes = 4 << 20;
 
-    // Limits the large replies queued for later ticks.
-    private const int WaitingRepliesBytes = 32 << 20;
-
     private readonly Dictionary<MemberId, Batch> _batches = [];
     private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes)> _waiting = [];
     private List<Forward> _unsent = [];
     private int _largeBytes;
-    private int _waitingBytes;
 
     /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
     public bool Send(MemberId to, Forward forward)
@@ -43,7 +40,7 @@ internal sealed class RequestOutbox(IPeers peers)
         while (_waiting.TryPeek(out var next) && HasRoomFor(next.SizeBytes))
         {
             _waiting.Dequeue();
-            _waitingBytes -= next.SizeBytes;
+            memory.Return(next.SizeBytes);
             SendLarge(next.To, next.Reply, next.SizeBytes);
         }
     }
@@ -60,15 +57,21 @@ internal sealed class RequestOutbox(IPeers peers)
         {
             SendLarge(to, reply, size);
         }
-        else if (_waitingBytes + size <= WaitingRepliesBytes)
+        else if (memory.TryTake(size))
         {
+            // Once queued replies fill the budget, the store stops building large replies that could not be sent anyway.
             _waiting.Enqueue((to, reply, size));
-            _waitingBytes += size;
         }
         else
         {
             SendTooLargeError(to, reply, size);
         }
+    }
+
+    /// <summary>Drops the queued replies. Call this at shutdown, because the memory budget outlives the actor.</summary>
+    public void DropWaiting()
+    {
+        while (_waiting.TryDequeue(out var next)) memory.Return(next.SizeBytes);
     }
 
     /// <summary>Sends the batches collected during the turn, and returns the requests that definitely were not sent.</summary>

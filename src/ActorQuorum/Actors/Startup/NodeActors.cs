@@ -84,7 +84,7 @@ internal sealed class NodeActors
         var (self, peers, tally, turn) = (setup.Self, setup.Peers, setup.Tally, setup.Limits.TurnMessages);
         var electionLogger = setup.ElectionLogger ?? setup.Logger;
         context.Node = environment.Start("node", () => new NodeActor(
-            context, self.Id, peers, view, new(electionLogger, self.Name, view.NameOf), pending, tally, turn)
+            context, self.Id, peers, view, new(electionLogger, self.Name, view.NameOf), pending, tally, setup.Memory, turn)
         {
             Leaderless = new(electionLogger, view, peers),
             Validate = setup.Machine.Validate,

@@ -7,6 +7,7 @@ using ActorQuorum.Log;
 using ActorQuorum.Metrics;
 using ActorQuorum.Remoting;
 using ActorQuorum.Roles;
+using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 using Microsoft.Extensions.Logging;
 
@@ -74,6 +75,8 @@ internal sealed record NodeSetup
     public required ElectionOptions Election { get; init; }
 
     public required LimitOptions Limits { get; init; }
+
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     public NodeTally Tally { get; init; } = new();
 

@@ -1,6 +1,7 @@
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
+
 namespace ActorQuorum.KeyValues.Transactions;
 
 /// <summary>Executes a txn along its chosen path. All writes share one new revision, and a range sees the txn's earlier writes.</summary>
@@ -20,7 +21,8 @@ internal sealed class TxnRun : IDisposable
 
     public TxnRun(KeyIndexRoot index, long revision, long answerLimitBytes, MemoryBudget? memory)
     {
-        _memory = _partMemory = memory;
+        _memory = memory;
+        _partMemory = memory?.ForParts;
         _frozen = index;
         _revision = revision;
         _bytesLeft = answerLimitBytes;
@@ -87,7 +89,7 @@ internal sealed class TxnRun : IDisposable
         if (_partMemory is null || part.SizeBytes == 0) return part;
         _partBytes += part.SizeBytes;
         if (part.IsWritten && _partBytes <= MemoryBudget.SmallBytes) return part;
-        if (part.IsWritten && _partMemory.TryTake(part.SizeBytes))
+        if (part.IsWritten && _memory!.TryTake(part.SizeBytes))
         {
             _reservedBytes += part.SizeBytes;
             return part;
