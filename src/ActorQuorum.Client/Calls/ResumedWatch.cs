@@ -23,6 +23,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     {
         request.ProgressNotify = true;
         Stopwatch? sinceLost = null;
+        var hasRetriedLogin = false;
         Endpoint[] inOrder = [.. endpoints.InOrder()];
         for (var attempt = 0; ; attempt++)
         {
@@ -36,7 +37,16 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 .ConfigureAwait(false)).response is not null)
             {
                 (isStarted, sinceLost) = (true, null);
-                if (response!.Canceled) throw ToException(endpoint, request, response);
+                if (response!.Canceled)
+                {
+                    reason = response.CancelReason.Split(" desc = ")[^1];
+                    var isLoginRejected = endpoint.Login?.ResetIfRejected(reason) == true;
+                    if (!isLoginRejected || hasRetriedLogin) throw ToException(endpoint, request, response, reason);
+                    hasRetriedLogin = true;
+                    break;
+                }
+
+                hasRetriedLogin = false;
                 if (response.Events.Count > 0) yield return response;
                 if (!response.Created) request.StartRevision = GetNextRevision(response);
             }
@@ -87,12 +97,10 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     private static long GetNextRevision(WatchResponse response) =>
         1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
 
-    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response)
+    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response, string reason)
     {
         if (response.CompactRevision > 0)
             return new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision);
-        var reason = response.CancelReason.Split(" desc = ")[^1];
-        endpoint.Login?.ResetIfRejected(reason);
         return new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
     }
 }

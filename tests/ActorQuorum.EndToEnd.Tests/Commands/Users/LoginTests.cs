@@ -58,6 +58,20 @@ public sealed class LoginTests
         error.Message.ShouldContain("authentication failed");
     }
 
+    [Fact]
+    public async Task A_watch_with_an_outdated_login_logs_in_again()
+    {
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        await cluster.StartAsync();
+        using var etcd = Connect(cluster, "secret");
+        var key = ByteString.CopyFromUtf8("a");
+        await etcd.PutAsync(new PutRequest { Key = key });
+        await EnableAuthAsync(etcd);
+
+        var first = await etcd.WatchAsync(new() { Key = key, StartRevision = 1 }, TimeSpan.FromMinutes(1), default).FirstAsync();
+        first.Events.ShouldHaveSingleItem().Kv.Key.ShouldBe(key);
+    }
+
     private static EtcdClient Connect(RealCluster cluster, string password) =>
         new([cluster.Endpoints], TimeSpan.FromMinutes(1), new Login("root", password, new Clock()));
 
