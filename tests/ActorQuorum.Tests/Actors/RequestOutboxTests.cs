@@ -39,6 +39,23 @@ public sealed class RequestOutboxTests
     }
 
     [Fact]
+    public void An_answer_that_has_waited_too_long_is_replaced_by_an_error()
+    {
+        var memory = new MemoryBudget(limitBytes: 1 << 30);
+        var outbox = new RequestOutbox(_peers, memory);
+        var reply = new ForwardReply(1, new(0, null, 1, new byte[4 << 20]), null, null);
+        for (var i = 0; i < 101; i++) outbox.Send(s_leader, reply);
+        outbox.Send(s_leader, reply with { RequestId = 2 });
+        for (var i = 0; i < 100; i++) outbox.Tick();
+        _peers.Take();
+
+        outbox.Tick();
+        outbox.Flush();
+        var lost = _peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>();
+        (lost.RequestId, lost.Error, memory.TakenBytes).ShouldBe((2, QuorumError.OutcomeUnknown, 0));
+    }
+
+    [Fact]
     public void Large_answers_leave_room_for_heartbeats()
     {
         const int MiB = 1 << 20;
@@ -61,8 +78,8 @@ public sealed class RequestOutboxTests
         var lost = _peers.Take().Select(sent => sent.Message).OfType<ForwardReply>().Single(reply => reply.Result is null);
         (lost.Error, lost.Detail).ShouldBe((
             QuorumError.OutcomeUnknown,
-            "the command was applied, but the leader's answer of 4194304 bytes is too large for a message between nodes; "
-            + "send the request to the leader, or ask for less data"));
+            "the command was applied, but the leader's answer of 4194304 bytes was dropped because limits.client-memory is used up; "
+            + "read the data again, or ask for less data"));
 
         _peers.IsFull = true;
         _outbox.Tick();

@@ -19,10 +19,14 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
     // Limits the large replies sent per tick. More could overflow the connection's queue, which would close the connection.
     private const int LargeRepliesBytes = 4 << 20;
 
+    // How long a large reply may stay queued. By default this is 5 s, so the follower gets an error before its request times out.
+    private const int MaxWaitTicks = 100;
+
     private readonly Dictionary<MemberId, Batch> _batches = [];
-    private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes)> _waiting = [];
+    private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes, long LastTick)> _waiting = [];
     private List<Forward> _unsent = [];
     private int _largeBytes;
+    private long _ticks;
 
     /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
     public bool Send(MemberId to, Forward forward)
@@ -33,15 +37,17 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
         return true;
     }
 
-    /// <summary>Renews the budget for large replies. Called once per heartbeat.</summary>
+    /// <summary>Sends the next queued replies. Called once per heartbeat.</summary>
     public void Tick()
     {
         _largeBytes = 0;
-        while (_waiting.TryPeek(out var next) && HasRoomFor(next.SizeBytes))
+        _ticks++;
+        while (_waiting.TryPeek(out var next) && (_ticks > next.LastTick || HasRoomFor(next.SizeBytes)))
         {
             _waiting.Dequeue();
             memory.Return(next.SizeBytes);
-            SendLarge(next.To, next.Reply, next.SizeBytes);
+            if (_ticks > next.LastTick) SendError(next.To, next.Reply, next.SizeBytes, "waited too long behind other large answers");
+            else SendLarge(next.To, next.Reply, next.SizeBytes);
         }
     }
 
@@ -60,11 +66,11 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
         else if (memory.TryTake(size))
         {
             // Once queued replies fill the budget, the store stops building large replies that could not be sent anyway.
-            _waiting.Enqueue((to, reply, size));
+            _waiting.Enqueue((to, reply, size, _ticks + MaxWaitTicks));
         }
         else
         {
-            SendTooLargeError(to, reply, size);
+            SendError(to, reply, size, "was dropped because limits.client-memory is used up");
         }
     }
 
@@ -89,16 +95,13 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
     private void SendLarge(MemberId to, ForwardReply reply, int size)
     {
         _largeBytes += size;
-        if (!peers.Send(to, reply)) SendTooLargeError(to, reply, size);
+        if (!peers.Send(to, reply)) SendError(to, reply, size, "is too large for a message between nodes");
     }
 
-    /// <summary>
-    /// Sends an error in place of a reply that is too large for a frame or the queue, so that the follower need not time out.
-    /// </summary>
-    private void SendTooLargeError(MemberId to, ForwardReply reply, int size) => Send(to, new ForwardReply(
+    /// <summary>Sends an error in place of a large reply, so that the follower need not time out.</summary>
+    private void SendError(MemberId to, ForwardReply reply, int size, string problem) => Send(to, new ForwardReply(
         reply.RequestId, null, QuorumError.OutcomeUnknown,
-        $"the command was applied, but the leader's answer of {size} bytes is too large for a message between nodes; "
-        + "send the request to the leader, or ask for less data"));
+        $"the command was applied, but the leader's answer of {size} bytes {problem}; read the data again, or ask for less data"));
 
     private static int SizeOf(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
 
