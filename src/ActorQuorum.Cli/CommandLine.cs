@@ -10,7 +10,7 @@ using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;
 
-/// <summary>The command line with all its commands. An error prints one line and sets the exit code.</summary>
+/// <summary>Parses the arguments and runs the command. Errors are reported as one line on standard error and an exit code.</summary>
 internal static class CommandLine
 {
     private static readonly (string Name, Func<Command> Build)[] s_commands =

@@ -14,10 +14,13 @@ internal static class ExitCode
     /// <summary>There is no majority: no leader, no answer in time, or no reachable endpoint.</summary>
     public const int NoQuorum = 3;
 
-    /// <summary>A write was sent, but got no answer. It can still take effect.</summary>
+    /// <summary>A write was sent, but no response arrived. The write may still take effect.</summary>
     public const int OutcomeUnknown = 4;
 
-    /// <summary>Only for <c>vote</c>: no majority is reachable. Sharing the value 4 is safe because <c>vote</c> never writes.</summary>
+    /// <summary>
+    /// Only for <c>vote</c>: no majority is reachable. This code can share its value with <see cref="OutcomeUnknown"/>, because
+    /// <c>vote</c> never writes.
+    /// </summary>
     public const int NoMajority = 4;
 
     /// <summary>Only for <c>vote</c>: another live node has the same name.</summary>

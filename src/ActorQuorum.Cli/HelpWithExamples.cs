@@ -20,7 +20,7 @@ internal sealed class HelpWithExamples(HelpAction defaultHelp) : SynchronousComm
     {
         foreach (var help in root.Options.OfType<HelpOption>())
         {
-            // Remove Windows spellings, which would also appear in completions.
+            // Remove the Windows-style aliases of --help, so that shell completion does not suggest them.
             foreach (var windowsAlias in (string[])["-?", "/?", "/h"]) help.Aliases.Remove(windowsAlias);
             if (help.Action is HelpAction defaultHelp)
                 help.Action = new HelpWithExamples(defaultHelp);

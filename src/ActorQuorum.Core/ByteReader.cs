@@ -26,7 +26,6 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public ulong ReadUInt64() => ReadBytes(8) is { IsEmpty: false } field ? BinaryPrimitives.ReadUInt64LittleEndian(field) : 0;
 
-    /// <summary>Reads a non-negative number.</summary>
     public long ReadNonNegative()
     {
         var value = (long)ReadUInt64();

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core;
 
-/// <summary>Thrown when an invariant is broken. The node must stop before the error spreads.</summary>
+/// <summary>Thrown when an invariant is violated. The node must stop before the error spreads to other nodes.</summary>
 internal sealed class InvariantViolationException : Exception
 {
     public InvariantViolationException(string message)

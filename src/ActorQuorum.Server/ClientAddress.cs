@@ -5,10 +5,9 @@ using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server;
 
-/// <summary>The address (host:port) at which a server listens.</summary>
+/// <summary>Resolves a server's listen address (host:port), and describes bind failures.</summary>
 internal static class ClientAddress
 {
-    /// <summary>Finds the IP address and port to bind.</summary>
     public static async Task<IPEndPoint> ResolveAsync(string address, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(address);

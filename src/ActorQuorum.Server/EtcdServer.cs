@@ -14,7 +14,8 @@ namespace ActorQuorum.Server;
 /// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
-    // Streams per connection: too few to exhaust the node's request limit, but enough for a client that waits for many locks.
+    // The stream limit per connection is the node's pending-request limit divided by ConnectionsToFill, so that one client cannot
+    // exhaust it. MinStreams leaves enough streams for a client that waits for many locks.
     private const int MinStreams = 100;
     private const int ConnectionsToFill = 4;
 
@@ -27,7 +28,8 @@ public sealed class EtcdServer : IAsyncDisposable
     // How long calls in progress may continue at shutdown before their connections are closed.
     private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300);
 
-    // Real clients send their first line immediately. A silent connection only wastes a connection slot.
+    // How long a new connection may take to send its first bytes. Real clients send them immediately, and a silent connection wastes
+    // a slot.
     private static readonly TimeSpan s_firstLineTimeout = TimeSpan.FromSeconds(10);
 
     private readonly KestrelServer _kestrel;
@@ -43,10 +45,10 @@ public sealed class EtcdServer : IAsyncDisposable
         _stop = new Lazy<Task>(DrainAsync);
     }
 
-    /// <summary>The host:port where clients reach this server, with the actual port.</summary>
+    /// <summary>The host:port where clients reach this server. If port 0 was requested, it contains the assigned port.</summary>
     public string Address { get; private set; } = "";
 
-    /// <summary>The host:port for administrative calls and metrics, with the actual port. Null if they have no separate address.</summary>
+    /// <summary>The host:port that serves administrative calls and metrics, or null if <see cref="Address"/> serves them.</summary>
     public string? AdminAddress { get; private set; }
 
     internal int Connections => _port.Connections;
@@ -54,7 +56,7 @@ public sealed class EtcdServer : IAsyncDisposable
     internal MemoryBudget Budget => _api.Budget;
 
     /// <summary>
-    /// Starts a server at the node's configured client address. A local node has no client address, so the system chooses a free port
+    /// Starts a server at the node's configured client address. If the node has no client address, the server listens on a free port
     /// on 127.0.0.1 (see <see cref="Address"/>).
     /// </summary>
     /// <param name="node">The node.</param>

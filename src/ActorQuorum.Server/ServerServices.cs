@@ -28,8 +28,8 @@ namespace ActorQuorum.Server;
 /// <summary>All gRPC services of a node. A service that is added here is also available to the JSON gateway.</summary>
 internal sealed class ServerServices : IDisposable
 {
-    // gRPC buffers a message until it is complete. Stream messages are not charged to the memory budget, so they must be small. The
-    // connection's flow-control window limits their total size.
+    // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, without
+    // charging it to the memory budget. The connection's flow-control window limits the total that is buffered.
     private const int LeaseMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;
 
@@ -94,7 +94,7 @@ internal sealed class ServerServices : IDisposable
 
     private void AddGrpc(int messageLimitBytes)
     {
-        // gRPC would log each refused call. The interceptor logs only errors of the server.
+        // Disable gRPC's logging, which would report every rejected call. The interceptor logs internal errors instead.
         _registrations.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance);
         _registrations.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>));
         _registrations.AddGrpc(options => (options.MaxReceiveMessageSize, options.IgnoreUnknownServices) = (messageLimitBytes, true))

@@ -32,7 +32,7 @@ public sealed partial class ActorSimulation
     {
         _currentMailbox = work as Mailbox;
 
-        // Akka numbers its system actors per process, not per actor system, so their names differ from run to run.
+        // Leave Akka's system actors out of the trace. Their names come from a process-wide counter and differ from run to run.
         if (AkkaInternals.FindPath(work)?.ToString() is not { } path || path.Contains("/system/", StringComparison.Ordinal)) return;
         Core.Trace.Mix((ulong)Now.Ticks);
         foreach (var letter in path) Core.Trace.Mix(letter);
@@ -48,7 +48,7 @@ public sealed partial class ActorSimulation
             throw CreateFailure($"a timer or scheduled action in {process.System.Name} failed: {cause.Message}", cause);
         ThrowIfFailed();
         foreach (var (holds, text) in _invariants)
-            if (!holds()) throw CreateFailure($"no longer holds: {text}");
+            if (!holds()) throw CreateFailure($"invariant violated: {text}");
     }
 
     private static int CompareByPath(IRunnable left, IRunnable right)
@@ -69,7 +69,7 @@ public sealed partial class ActorSimulation
     {
         if (SimulatedProcess.Running is not null) throw new InvalidOperationException("an actor cannot control its own simulation");
 
-        // With a synchronization context, such as xunit's, tasks would continue on other threads.
+        // Clear the synchronization context. Otherwise a context such as xunit's would run continuations on other threads.
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
         _thread = Environment.CurrentManagedThreadId;

@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit;
 
 /// <summary>
 /// Runs ordinary Akka.NET actor systems on a single thread in virtual time. The systems can crash and pause, and the network can
-/// fail. A seed determines the order of the actors' turns and the behavior of the network, so the same seed always produces the
+/// fail. A seed determines the order in which actors run and the behavior of the network, so the same seed always produces the
 /// same run.
 /// </summary>
 public sealed partial class ActorSimulation
@@ -17,7 +17,7 @@ public sealed partial class ActorSimulation
     private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(50);
     private readonly List<(Func<bool> Holds, string Text)> _invariants = [];
 
-    /// <summary>Creates a simulation without systems.</summary>
+    /// <summary>Creates an empty simulation.</summary>
     /// <param name="seed">Determines all random choices.</param>
     public ActorSimulation(long seed)
     {
@@ -38,7 +38,7 @@ public sealed partial class ActorSimulation
     public TimeSpan Now => Core.Now;
 
     /// <summary>
-    /// The clock of the systems, for actors that take a <see cref="TimeProvider"/>. <c>Task.Delay(delay, Time)</c> waits in virtual time.
+    /// The virtual clock, for actors that take a <see cref="TimeProvider"/>. <c>Task.Delay(delay, Time)</c> waits in virtual time.
     /// </summary>
     public TimeProvider Time { get; }
 
@@ -124,7 +124,7 @@ public sealed partial class ActorSimulation
         return system;
     }
 
-    /// <summary>Returns a reference to an actor. It stays valid when the system restarts, and works from every system.</summary>
+    /// <summary>Returns an actor reference that can be used from any system and stays valid across restarts.</summary>
     /// <param name="system">The name of the actor's system, which need not be running yet.</param>
     /// <param name="path">The actor's path, such as <c>/user/counter</c>.</param>
     /// <returns>The reference. Messages from other systems use the simulated network; those from the test are not delayed.</returns>
@@ -198,7 +198,8 @@ public sealed partial class ActorSimulation
         var timeout = within ?? s_timeout;
         if (Run(condition, timeout)) return;
 
-        // An actor may be waiting for a real task. Give that task time to finish, because it then triggers a more helpful error.
+        // An actor may be waiting for a task that runs in real time. Wait briefly for that task, because its completion produces a
+        // more specific error than the timeout.
         SpinWait.SpinUntil(() => _error is not null, s_grace);
         ThrowIfFailed();
         throw CreateFailure(FormattableString.Invariant($"did not happen within {timeout.TotalSeconds} s: {text}"));

@@ -40,7 +40,9 @@ public sealed class SimulatedSystem
 
     internal SimulatedProcess? Process { get; private set; }
 
-    /// <summary>Returns a reference to one of its actors. It stays valid when the system restarts, and works from every system.</summary>
+    /// <summary>
+    /// Returns a reference to an actor in this system. The reference can be used from any system and stays valid across restarts.
+    /// </summary>
     /// <param name="path">The actor's path, such as <c>/user/counter</c>. The actor need not exist yet.</param>
     /// <returns>The reference.</returns>
     public IActorRef Find(string path) => _simulation.Find(Name, path);

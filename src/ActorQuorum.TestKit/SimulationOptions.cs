@@ -18,10 +18,15 @@ internal sealed record SimulationOptions
     /// <summary>The number of operations started per virtual second, across all clients.</summary>
     public int OperationsPerSecond { get; init; } = 100;
 
-    /// <summary>Whether the history is sometimes compacted. This changes the result of a seed, so recorded seeds run without it.</summary>
+    /// <summary>
+    /// Whether a client periodically compacts the store's history. Enabling this changes the run that a seed produces, so older
+    /// regression seeds leave it off.
+    /// </summary>
     public bool Compacts { get; init; }
 
-    /// <summary>Whether two thirds of the seeds use automatic compaction. The seed determines how much history is retained.</summary>
+    /// <summary>
+    /// Whether automatic compaction is allowed. If so, two thirds of the seeds enable it, each with a random retention.
+    /// </summary>
     public bool CompactsItself { get; init; }
 
     /// <summary>Whether nodes take snapshots. The seed determines how often, and some transfers are damaged or interrupted.</summary>

@@ -27,7 +27,8 @@ internal sealed class SimulationRun
     private const long MinCatchUpRateBytes = 8 << 10;
     private const int CatchUpRateDoublings = 8;
 
-    // This is generous because the random catch-up rate of a lagging member can be as low as 8 KiB per second.
+    // The time limit for each recovery step after the faults end. It is generous because the catch-up rate can be as low as 8
+    // KiB/s.
     private const double SettleSeconds = 90;
     private const int RevisionsKept = 10;
     private const int Watchers = 4;
@@ -148,7 +149,7 @@ internal sealed class SimulationRun
 
     /// <summary>
     /// Chooses random settings that make snapshots frequent. Often so few entries are retained that a node needs a snapshot after
-    /// a short outage. Sometimes the log moves on during the transfer, so that the node needs a second snapshot.
+    /// a short outage. Sometimes the log is compacted again during the transfer, so that the node needs a second snapshot.
     /// </summary>
     private static SnapshotOptions RandomSnapshots(ulong seed)
     {

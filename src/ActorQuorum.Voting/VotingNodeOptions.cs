@@ -27,7 +27,7 @@ public sealed record VotingNodeOptions
 
     /// <summary>
     /// The address at which other nodes can reach this node (<c>discovery.advertise</c>). If null, the listen address is used.
-    /// A node that listens on all addresses then advertises the interface that routes to <see cref="BroadcastAddress"/>.
+    /// If the listen address is a wildcard, the node uses the address of the interface that routes to <see cref="BroadcastAddress"/>.
     /// </summary>
     public string? AdvertisedAddress { get; init; }
 

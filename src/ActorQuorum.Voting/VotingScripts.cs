@@ -7,7 +7,7 @@ internal sealed class VotingScripts
 {
     private Fence _tenureStart;
 
-    /// <summary>Returns the node's role after a change. A master that only raises its epoch does not begin a new tenure.</summary>
+    /// <summary>Returns the node's role after a change. A master that only raises its epoch is not reported as newly elected.</summary>
     public ScriptRole ToScriptRole(VotingRoleChange change)
     {
         var fence = Fence.FromEpoch(change.Formation, change.Epoch);

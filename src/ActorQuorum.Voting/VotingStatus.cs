@@ -19,7 +19,7 @@ public enum VotingRole
 /// <param name="Role">The new role.</param>
 /// <param name="Master">The name of the master; null if <paramref name="Role"/> is <see cref="VotingRole.None"/>.</param>
 /// <param name="Formation">The id of the group of nodes that elected the master; zero before the first election.</param>
-/// <param name="Epoch">The master's epoch. It increases with each new master in a formation, so it can serve as a fencing token.</param>
+/// <param name="Epoch">The master's fencing token. It increases with each new master in the same <paramref name="Formation"/>.</param>
 /// <param name="Previous">The previous role.</param>
 public sealed record VotingRoleChange(VotingRole Role, string? Master, ulong Formation, long Epoch, VotingRole Previous);
 
@@ -41,7 +41,7 @@ public sealed record VotingStatus
     /// <summary>The id of the group of nodes that elected the master.</summary>
     public ulong Formation { get; init; }
 
-    /// <summary>The master's epoch, which increases with each new master in the formation.</summary>
+    /// <summary>The master's fencing token, which increases with each new master in the same <see cref="Formation"/>.</summary>
     public long Epoch { get; init; }
 
     /// <summary>The names of the connected nodes.</summary>

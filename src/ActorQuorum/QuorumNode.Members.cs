@@ -13,11 +13,11 @@ public sealed partial class QuorumNode : IMembershipNode
 {
     private static readonly TimeSpan s_attachTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum that the log can store (<see cref="ByteReader.ReadMilliseconds"/>).</summary>
+    /// <summary>The longest timeout that a log entry can hold (see <see cref="ByteReader.ReadMilliseconds"/>).</summary>
     private static readonly TimeSpan s_maxAttachTimeout = TimeSpan.FromDays(365);
 
     /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
-    /// <remarks>Start their processes after this method returns. If they do not catch up in time, they remain learners.</remarks>
+    /// <remarks>Start the new members after this method returns. If they do not catch up in time, they remain learners.</remarks>
     /// <param name="newcomers">The new members.</param>
     /// <param name="timeout">The time allowed for catching up, from one millisecond to one year. The default is ten minutes.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>

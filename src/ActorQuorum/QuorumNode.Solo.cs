@@ -16,7 +16,7 @@ public sealed partial class QuorumNode : ISoloNode
     private static readonly TimeSpan s_portPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Held while one instance replaces another, and after the node has stopped.</summary>
+    /// <summary>Held during a restart. Stopping the node acquires it permanently, which prevents later restarts.</summary>
     private readonly SemaphoreSlim _restartGate = new(1, 1);
 
     /// <summary>Turns the node into a single-node cluster, without the consent of the other members.</summary>
@@ -53,7 +53,7 @@ public sealed partial class QuorumNode : ISoloNode
 
     /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>
     /// <remarks>
-    /// The node restarts empty, with its old name and a new incarnation. It rejoins its configured cluster as a follower, and can
+    /// The node restarts under the same name with an empty data directory. It rejoins its configured cluster as a follower, and can
     /// vote once that cluster has accepted it. It never forms a new cluster. Requests fail as described for <see cref="SoloAsync"/>.
     /// </remarks>
     /// <param name="cancellationToken">Cancels the operation, unless it has already started.</param>

@@ -22,7 +22,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     private readonly Admission _admission;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes when the last instance ends.</summary>
+    /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
     private NodeInstruments? _instruments;
@@ -107,7 +107,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     public void Dispose() => Task.Run(StopAsync).GetAwaiter().GetResult();
 
     /// <summary>
-    /// Returns an incarnation higher than any that the member had before. It distinguishes a new data directory from a lost one.
+    /// Returns a new incarnation: an id that distinguishes a member's new data directory from a lost one. The id starts with the
+    /// current time, so it is higher than the member's earlier ids.
     /// </summary>
     internal static ulong NewIncarnation(TimeProvider time)
     {
@@ -157,7 +158,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         instance.MarkAsLast();
         _instruments?.Dispose();
 
-        // If the log could not be closed, the stop has failed. This method or WatchAsync reports it, whichever comes first.
+        // Fault Completion if the log could not be closed. WatchAsync may already have done so.
         if (instance.Completion.Exception?.InnerException is { } cause) _completion.TrySetException(cause);
         else _completion.TrySetResult();
         await scripts.ConfigureAwait(false);
@@ -171,7 +172,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
         _instance = instance;
         _ = WatchAsync(instance);
 
-        // Notify the readers again, because they may have read the role of the previous instance.
+        // Notify RoleChanges readers again, because they may have read the role of the previous instance.
         NotifyRoleReaders();
     }
 

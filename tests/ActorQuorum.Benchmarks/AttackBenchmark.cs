@@ -10,7 +10,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Measures the memory of a node under attack, and the latency of another client, before and during each attack.</summary>
+/// <summary>Measures a node's memory use and a well-behaved client's latency, before and during each attack.</summary>
 internal static class AttackBenchmark
 {
     private const int StalledRanges = 8192;
@@ -18,7 +18,7 @@ internal static class AttackBenchmark
     private const int SilentConnections = 10_000;
     private const int TransactionConnections = 2;
 
-    // The limit for each connection. It includes calls whose answers the client has not read.
+    // The server's limit on open calls per connection. A call stays open until the client has read the response.
     private const int MaxOpenCalls = 800;
     private const int ValueBytes = 1_500_000;
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(20);

@@ -5,8 +5,8 @@ using ActorQuorum.Cli.Keys;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Compares running clusters, such as two builds. The load moves between them every half second, so other work on the machine affects
-/// all of them equally.
+/// Compares running clusters, such as two builds. The load switches clusters every half second, so background activity on the machine
+/// affects all clusters equally.
 /// </summary>
 internal static class CompareBenchmark
 {

@@ -108,7 +108,7 @@ internal static class JoinBenchmark
         watch.MarkPromoted();
     }
 
-    /// <summary>The process of the new node, and its log lines with their times.</summary>
+    /// <summary>The new node's process and its timestamped log lines.</summary>
     private sealed class JoinWatch : IDisposable
     {
         private readonly ConcurrentQueue<string> _lines = new();

@@ -15,7 +15,7 @@ internal static class LeaseBenchmark
     private const int LeasesPerStream = 100;
     private const int TtlSeconds = 15;
 
-    /// <summary>etcd's own client also renews a lease three times per time to live.</summary>
+    /// <summary>The renewal interval: a third of the TTL, as in etcd's own client.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(TtlSeconds / 3.0);
     private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(20);

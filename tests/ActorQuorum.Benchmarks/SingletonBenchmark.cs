@@ -7,7 +7,7 @@ using ActorQuorum.Benchmarks.Harness;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Measures the time from kill -9 of the process with a singleton to the first answer of the next singleton.</summary>
+/// <summary>Measures the time from kill -9 of the singleton's host process until the replacement singleton replies.</summary>
 internal static class SingletonBenchmark
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);

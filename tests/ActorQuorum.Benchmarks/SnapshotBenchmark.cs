@@ -140,7 +140,7 @@ internal static class SnapshotBenchmark
 
         public Probe() => _timer = new(_ => Sample(), null, s_period, s_period);
 
-        /// <summary>The maximum delay, and the maximum growth of the heap.</summary>
+        /// <summary>Returns the maximum timer delay and the maximum heap growth.</summary>
         public (TimeSpan Late, long GrownBytes) Take() =>
             (new(Interlocked.Read(ref _maxDelayTicks)), Math.Max(0, Interlocked.Read(ref _maxBytes) - _heapBytes));
 
@@ -152,7 +152,7 @@ internal static class SnapshotBenchmark
             var delay = Stopwatch.GetElapsedTime(Interlocked.Exchange(ref _last, now), now) - s_period;
             if (delay.Ticks > Interlocked.Read(ref _maxDelayTicks)) Interlocked.Exchange(ref _maxDelayTicks, delay.Ticks);
 
-            // This includes garbage, so the live memory is smaller.
+            // The total includes uncollected garbage, so it overstates the live memory.
             var bytes = GC.GetTotalMemory(forceFullCollection: false);
             if (bytes > Interlocked.Read(ref _maxBytes)) Interlocked.Exchange(ref _maxBytes, bytes);
         }

@@ -62,7 +62,8 @@ internal static class VoteBenchmark
     }
 
     /// <summary>
-    /// Returns the time at which all nodes agreed on a master. On a busy machine, they may start out in two formations.
+    /// Returns the time at which all nodes agreed on a master. On a busy machine, two groups of nodes may each elect their own master
+    /// first.
     /// </summary>
     private static async Task<TimeSpan> WaitForAgreementAsync(VotingProcesses network)
     {

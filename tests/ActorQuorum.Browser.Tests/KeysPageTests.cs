@@ -3,7 +3,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Browser.Tests;
 
-/// <summary>The pages for keys, and for locks and leases.</summary>
+/// <summary>Tests the keys page and the locks and leases page.</summary>
 [Collection(BrowserCollection.Name)]
 [Trait("Issue", "17.2")]
 public sealed class KeysPageTests(Browser browser) : IAsyncLifetime

@@ -67,7 +67,7 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task The_keyboard_moves_the_slider_of_the_whole_run()
+    public async Task The_timeline_slider_can_be_moved_with_the_keyboard()
     {
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);
         var page = await browser.OpenAsync(server.Address + "#/replay?seed=4&nodes=3&duration=9&faults=none");
@@ -76,7 +76,7 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task A_cut_involving_a_node_that_never_started_is_not_drawn()
+    public async Task A_partition_involving_a_node_that_never_started_is_not_drawn()
     {
         const string Recording = """
             {"end":1000000,"marks":[],"slices":[{"at":0,"events":[{"at":5,"is":"say","text":"A text of the run"}],

@@ -23,7 +23,7 @@ public sealed class FoundBugTests
         (await Should.ThrowAsync<RpcException>(() => requests.MoveNext(default))).StatusCode.ShouldBe(StatusCode.InvalidArgument);
     }
 
-    /// <summary>Each part was merged with a copy of all earlier ones, so a request of 4 KB allocated 2 MB.</summary>
+    /// <summary>The parser copied the message each time a field was repeated, so a 4 KB request allocated 2 MB.</summary>
     [Fact]
     public void A_watch_request_with_many_parts_is_refused()
     {

@@ -85,5 +85,5 @@ public sealed class ElectionBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 }

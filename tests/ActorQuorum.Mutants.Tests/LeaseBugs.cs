@@ -33,7 +33,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 
     private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
         new(name, edits) { Nodes = 3, Leases = true };

@@ -56,7 +56,8 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
                 "(_memberships.Latest.IsVoter(Self) ? _memberships.Latest "
                 + ": _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"))
 
-            // A leader removes itself only if no other node takes over. The bug also requires the leader's disk to be the faster one.
+            // A leader removes itself only if no other node takes over. The bug also requires the leader's disk to be faster than a
+            // follower's.
             with { Faults = ["Loss", "SlowDisk", "HandOver"] },
         Bug("pending promotion never times out", new Edit(Promotion, "if (_now - since < member.Timeout) continue;", "continue;")),
         Bug("new member promoted before it has caught up",
@@ -76,7 +77,7 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 
     private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
         new(name, edits) { Nodes = 3, Changes = true };

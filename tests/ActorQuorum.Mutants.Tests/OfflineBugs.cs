@@ -51,7 +51,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 
     private static Mutant Bug(string fault, string name, params ImmutableArray<Edit> edits) =>
         new(name, edits) { Nodes = 3, Snapshots = true, Faults = [fault, "Crash"], Seconds = 10 };

@@ -56,5 +56,5 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 }

@@ -29,7 +29,7 @@ public sealed class ReplicationBugs(ITestOutputHelper output) : KnownBugs(output
                 "if (entry.Index <= _log.LastIndex) Truncate(entry.Index);",
                 "if (entry.Index <= _log.LastIndex) continue;")),
 
-        // The following entries get the new term too. Otherwise the terms alone would reveal the bug.
+        // The kept successors get the new term too. Otherwise decreasing terms in the log would reveal the bug immediately.
         new("conflicting entry overwritten, its successors kept",
             new Edit(Replication,
                 "if (entry.Index <= _log.LastIndex) Truncate(entry.Index); _log.Append(entry);",
@@ -80,5 +80,5 @@ public sealed class ReplicationBugs(ITestOutputHelper output) : KnownBugs(output
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 }

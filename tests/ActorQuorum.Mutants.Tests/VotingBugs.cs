@@ -72,7 +72,7 @@ public sealed class VotingBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 
     private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
         new($"constant election: {name}", edits) { UsesConstantElection = true };

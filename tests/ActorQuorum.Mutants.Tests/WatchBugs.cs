@@ -29,7 +29,7 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_simulator_finds(string bug) => AssertDetected(All, bug);
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
 
     private static Mutant Bug(string name, params ImmutableArray<Edit> edits) =>
         new(name, edits) { Nodes = 3, Snapshots = true, Compacts = true, Seconds = 15 };

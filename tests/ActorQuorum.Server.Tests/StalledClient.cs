@@ -32,7 +32,7 @@ internal sealed class StalledClient : IDisposable
 
     private StalledClient(TcpClient tcp) => _tcp = tcp;
 
-    /// <summary>The number of calls whose answer had only headers.</summary>
+    /// <summary>The number of calls that got a headers-only response.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
     /// <summary>The number of calls that the server has reset.</summary>

@@ -20,10 +20,10 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     // Retry refused requests less often, because they keep failing until the cause is fixed.
     private static readonly TimeSpan s_refusedPause = TimeSpan.FromSeconds(1);
 
-    // A free lock is acquired within this time, so the common case needs no further requests.
+    // The delay before looking up the lock's holder. A free lock is usually acquired sooner, so no lookup is needed.
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(200);
 
-    // A lease's remaining time is reported in whole seconds, so it takes over a second to tell whether the holder has renewed it.
+    // The interval between lookups. It must exceed one second, because a lease's remaining time is reported in whole seconds.
     private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1.1);
 
     // A new leader resets the timers of all leases, which looks like a renewal. Only a second renewal proves that the holder is alive.

@@ -58,7 +58,7 @@ public sealed class QuorumLease : Lease
     {
         var release = Volatile.Read(ref _release).Token;
 
-        // Join the queue synchronously, so that requests run in call order.
+        // Start waiting for the semaphore before Task.Run, so that Acquire and Release calls run in the order in which they were made.
         var gateEntered = _gate.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.

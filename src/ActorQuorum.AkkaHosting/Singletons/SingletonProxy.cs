@@ -51,7 +51,7 @@ internal sealed class SingletonProxy : UntypedActor
         }
     }
 
-    /// <summary>A location is valid only in the term that published it. In any other term, the proxy waits for a new singleton.</summary>
+    /// <summary>Resolves the singleton and flushes the buffer, but only if the location was published in the current term.</summary>
     private void Resolve()
     {
         _singleton = _location is not null && _role is { Leader: not null } && _location.Term == _role.Term

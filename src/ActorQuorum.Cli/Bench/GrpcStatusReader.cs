@@ -18,7 +18,7 @@ internal static class GrpcStatusReader
 
     private static ReadOnlySpan<byte> MessageName => "grpc-message"u8;
 
-    /// <summary>Returns the status code, or -1 if this block has none. Returns the message only if it is plain text.</summary>
+    /// <summary>Returns the status code, or -1 if the block has none. The error message is null if it is Huffman-coded.</summary>
     public static int Read(ReadOnlySpan<byte> block, out string? message)
     {
         message = null;

@@ -53,7 +53,10 @@ internal sealed class LatencyHistogram
         return MaxMicroseconds;
     }
 
-    /// <summary>Each small value has its own bucket. Above them, each power of two has <see cref="SubBuckets"/> / 2 buckets.</summary>
+    /// <summary>
+    /// Each value below <see cref="SubBuckets"/> has its own bucket. Larger values share <see cref="SubBuckets"/> / 2 buckets per
+    /// power of two.
+    /// </summary>
     private static int GetBucket(long value)
     {
         if (value < SubBuckets) return (int)value;

@@ -44,7 +44,7 @@ internal sealed partial class LoadConnection
     private long _receivedBytes;
     private bool _hasFailed;
 
-    /// <param name="targets">The endpoints. After a lost connection, the next one is used.</param>
+    /// <param name="targets">The endpoints. When the connection is lost, it reconnects to the next endpoint.</param>
     /// <param name="first">The index of the first endpoint to use.</param>
     /// <param name="callers">The number of concurrent requests.</param>
     public LoadConnection(LoadTarget[] targets, int first, int callers)
@@ -138,7 +138,7 @@ internal sealed partial class LoadConnection
         _output.Clear();
         _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
-        // No dynamic table, no pushes, and a window larger than any answer: see RFC 9113 §6.5.2.
+        // Disable the dynamic table and server push, and make the stream window larger than any response (RFC 9113 §6.5.2).
         var settings = _output.WriteFrame(FrameKind.Settings, 0, 0, 18);
         WriteSetting(settings, 1, 0);
         WriteSetting(settings[6..], 2, 0);
@@ -168,7 +168,7 @@ internal sealed partial class LoadConnection
         if (!TrySendMessage(index)) _unsent.Add(index);
     }
 
-    /// <summary>Writes as much of a request's message as the flow control allows. Returns false if a part remains.</summary>
+    /// <summary>Writes as much of a request's message as flow control allows. Returns whether all of it was written.</summary>
     private bool TrySendMessage(int index)
     {
         ref var caller = ref _callers[index];

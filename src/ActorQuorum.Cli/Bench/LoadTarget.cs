@@ -32,7 +32,7 @@ internal sealed class LoadTarget
     /// <summary>The TLS settings, or null for connections without TLS.</summary>
     public TlsClient? Tls { get; }
 
-    /// <summary>The size of a value. A response to a get is at least this long.</summary>
+    /// <summary>The size of each value. A get response shorter than this means that the key was not found.</summary>
     public int ValueBytes { get; }
 
     public RequestTemplate Template(LoadKind kind) => kind == LoadKind.Put ? _put : _get;

@@ -7,7 +7,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// An encoded request: the HTTP/2 header block and the gRPC message. For each request, only the digits of the key change.
+/// A pre-encoded HTTP/2 header block and gRPC message. All requests reuse these bytes and differ only in the key, which ends with a
+/// fixed-width decimal number.
 /// </summary>
 internal sealed class RequestTemplate
 {
@@ -36,14 +37,17 @@ internal sealed class RequestTemplate
 
     public int MessageBytes => _message.Length;
 
-    /// <summary>The size of the part up to the end of the key, which is never split.</summary>
+    /// <summary>
+    /// The number of bytes from the start of the message to the end of the key. These bytes must be sent in a single frame, because
+    /// <see cref="CopyTo"/> fills in the key only in the first frame.
+    /// </summary>
     public int HeadBytes => _digitsAt + KeyDigits;
 
     public static RequestTemplate Put(Keyspace keys, string authority, int valueBytes, string? token = null, bool isTls = false)
     {
         var key = keys.ToStoredKey(new string('0', KeyDigits));
 
-        // Random letters compress poorly but are still printable.
+        // The value consists of random letters, so that it is printable but does not compress well.
         var value = new byte[valueBytes];
         var random = new Random(1);
         foreach (ref var letter in value.AsSpan()) letter = (byte)random.Next('a', 'z' + 1);
@@ -58,7 +62,10 @@ internal sealed class RequestTemplate
             "/etcdserverpb.KV/Range", authority, token, isTls, new RangeRequest { Key = key, Serializable = isSerializable }, key.Span);
     }
 
-    /// <summary>Copies a part of the message. The first part must include the whole head.</summary>
+    /// <summary>
+    /// Fills <paramref name="into"/> with the message bytes that start at offset <paramref name="from"/>. At offset 0, it also writes
+    /// the digits of <paramref name="key"/>, so the span must be at least <see cref="HeadBytes"/> long.
+    /// </summary>
     public void CopyTo(Span<byte> into, int from, int key)
     {
         _message.AsSpan(from, into.Length).CopyTo(into);

@@ -70,7 +70,7 @@ internal sealed class CertificateFolder : IDisposable
 
     private void Write(string name, X509Certificate2 certificate)
     {
-        // Write the certificate last, so that each certificate has a key.
+        // Write the key first, so that a crash cannot leave a certificate without its key.
         using var key = certificate.GetECDsaPrivateKey()!;
         Write(Paths.GetKeyPath(name), key.ExportPkcs8PrivateKeyPem());
         Write(Paths.GetCertificatePath(name), certificate.ExportCertificatePem());

@@ -38,7 +38,8 @@ internal sealed partial class EtcdClient
                 }
                 catch (CallFailedException e)
                 {
-                    // A working stream can be silent. But a node without a leader also holds a call before it rejects it.
+                    // Restart the timeout if the stream was working: it delivered a message, or it stayed open for a long time. A
+                    // rejected call does not count as open, because a node without a leader may wait before it rejects the call.
                     var wasOpen = e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken);
                     if (hasMessage || (wasOpen && Time.GetElapsedTime(startedAt) > timeout)) failingSince = Time.GetTimestamp();
                     throw;

@@ -94,7 +94,7 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>Logs in, and returns the token; null if the cluster does not use authentication.</summary>
     public async Task<string?> LogInAsync()
     {
-        // Any call triggers the login. This one is used because it requires no permissions.
+        // The client logs in on its first call. MemberList is used for this because it requires no permissions.
         await MembersAsync();
         return login?.Token;
     }

@@ -2,7 +2,7 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>Reads the files for TLS from options or the environment.</summary>
+/// <summary>Loads the certificate and key files specified by command-line options or environment variables.</summary>
 internal static class TlsFiles
 {
     public static TlsSettingNames Names { get; } = new("--cacert", "--cert", "--key");

@@ -19,7 +19,7 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
     {
         if (request.StartRevision == 0)
         {
-            // If the first node stops before the first event, another node needs this revision to continue.
+            // Pin the start revision, so that the watch can resume without a gap even if its node fails before the first event.
             var now = await _etcd.GetAsync(new() { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true });
             request.StartRevision = now.Header.Revision + 1;
         }

@@ -12,7 +12,7 @@ internal sealed class ClusterFiles
 {
     public const string DefaultDirectory = "data/cluster";
 
-    /// <summary>The user whose certificate is created.</summary>
+    /// <summary>The user for whom <c>--tls</c> creates a client certificate.</summary>
     public const string User = "root";
 
     private static readonly TimeSpan CertificateLifetime = TimeSpan.FromDays(365);
@@ -90,7 +90,7 @@ internal sealed class ClusterFiles
         }
     }
 
-    /// <summary>Creates the certificates. Returns the settings for them.</summary>
+    /// <summary>Creates the certificates, and returns the HOCON settings that enable TLS with them.</summary>
     private string CreateCertificates(List<MemberOptions> members)
     {
         using var folder = new CertificateFolder(Paths.Folder, DateTimeOffset.UtcNow, CertificateLifetime);

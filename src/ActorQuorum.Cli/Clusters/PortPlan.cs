@@ -10,7 +10,7 @@ internal readonly record struct PortPlan(int BasePort)
     public const int MaxNodes = 9;
     public const int MaxBasePort = IPEndPoint.MaxPort - PeerOffset - MaxNodes;
 
-    // With the default base port 2390, n1, n2 and n3 use 7101, 7102 and 7103, as in config/.
+    // With the default base port, the peer ports of n1 to n3 are 7101 to 7103, as in the files in config/.
     private const int PeerOffset = 4710;
 
     public int ClientPort(int number) => BasePort + number;

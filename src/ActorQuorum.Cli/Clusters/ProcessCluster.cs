@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// <summary>Runs all nodes of a cluster on this machine, each in its own process, and merges their logs.</summary>
 internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, ClusterFiles files, bool debug)
 {
-    // A node normally exits within two seconds, but takes longer on a busy machine. It is killed after this timeout.
+    // How long to wait for a node to exit before killing it. Two seconds are normally enough, but not on a busy machine.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly MergedLog _log = new();

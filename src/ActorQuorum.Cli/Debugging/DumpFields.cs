@@ -4,12 +4,11 @@ using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Cli.Debugging;
 
-/// <summary>The fields of a dump, with their names in tables and plain lines.</summary>
+/// <summary>Converts a debug dump to name-value pairs for the table and plain-text formats.</summary>
 internal static class DumpFields
 {
     private const string PeerPrefix = "to ";
 
-    /// <summary>Returns the display names and values of a node's fields.</summary>
     public static IEnumerable<(string Name, string Value)> GetFields(DumpResponse dump) =>
     [
         ("id", Show.Id(dump.Header.MemberId)),

@@ -5,7 +5,7 @@ namespace ActorQuorum.Cli.Keys;
 
 /// <summary>
 /// A namespace for keys. The default namespace has no prefix, so etcd clients see the same keys. Keys in any other namespace begin
-/// with the byte 255. No text key begins with that byte, so they never fall within a range of the default namespace.
+/// with the byte 255, which never occurs in UTF-8. A range in the default namespace therefore never includes them.
 /// </summary>
 internal sealed class Keyspace
 {
@@ -27,7 +27,7 @@ internal sealed class Keyspace
 
     private bool IsDefault => _prefix.IsEmpty;
 
-    /// <summary>The end of the range with all keys of this namespace.</summary>
+    /// <summary>The exclusive upper bound of the keys in this namespace.</summary>
     private ByteString End => IsDefault ? EndOfDefault : KeyRange.EndOfPrefix(_prefix);
 
     public static Keyspace Named(string name) => name == DefaultName

@@ -4,7 +4,7 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Cli.Keys;
 
-/// <summary>Parses and prints leases on the command line. Their ids are in hexadecimal, as in etcdctl.</summary>
+/// <summary>Parses and formats lease arguments. Lease ids are hexadecimal, as in etcdctl.</summary>
 internal static class LeaseSyntax
 {
     public static Argument<long> Id() => new("ID")

@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Locks;
 /// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of the lease.</summary>
 /// <param name="connect">Creates a client with the given timeout.</param>
 /// <param name="client">The client that renews the lease.</param>
-/// <param name="lease">The lease of the key.</param>
+/// <param name="lease">The lease that this client's lock or election key is attached to.</param>
 /// <param name="subject">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
 internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string subject)
     : IAsyncDisposable

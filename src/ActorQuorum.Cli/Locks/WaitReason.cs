@@ -9,7 +9,7 @@ internal static class WaitReason
 {
     public const int MaxKeys = 100;
 
-    // The value of an election can be long, and contain control characters.
+    // The holder's name is truncated to this length, because a candidate can store a value of any size.
     private const int MaxHolderLength = 256;
 
     /// <summary>Returns the reason, or null if no other client has the lock.</summary>

@@ -4,7 +4,7 @@ using Serilog.Events;
 
 namespace ActorQuorum.Cli.Logging;
 
-/// <summary>The sources of log events that belong to each setting in <c>logging.levels</c>.</summary>
+/// <summary>Maps each setting in <c>logging.levels</c> to the logger categories that it controls.</summary>
 internal static class LogCategories
 {
     /// <summary>Returns the sources whose level is overridden. Source names match by prefix.</summary>

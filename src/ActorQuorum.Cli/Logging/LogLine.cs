@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Logging;
 /// <remarks><c>Mark</c> is a three-letter level, or <see cref="RoleMark"/>.</remarks>
 internal readonly record struct LogLine(string Time, string Mark, string Node, string Text)
 {
-    /// <summary>Marks a change of role, so that it is easy to find.</summary>
+    /// <summary>Replaces the log level on lines that report a role change, so that they stand out.</summary>
     public const string RoleMark = ">>>";
 
     private const int TimeLength = 12;

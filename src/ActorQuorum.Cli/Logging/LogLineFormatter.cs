@@ -25,7 +25,8 @@ internal sealed class LogLineFormatter(bool coloured) : ITextFormatter
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         MessageOnly.Format(logEvent, text);
 
-        // Messages begin with the node's name, because several nodes can share a log. Remove it here, because the line already has it.
+        // Messages begin with the node's name, because several nodes can share a log. Strip that prefix, because LogLine has a
+        // separate column for the name.
         var message = text.ToString();
         return message.StartsWith(ownName, StringComparison.Ordinal) ? message[ownName.Length..] : message;
     }

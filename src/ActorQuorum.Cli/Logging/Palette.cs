@@ -11,7 +11,7 @@ internal static class Palette
     private const string Yellow = "\e[33m";
     private const string Red = "\e[31m";
 
-    // Red and yellow are for problems. Nine colours are enough, because `cluster` starts at most nine nodes.
+    // Red and yellow are reserved for errors and warnings. There are nine colours because `cluster` starts at most nine nodes.
     private static readonly string[] NodeColours =
     [
         "\e[36m", "\e[35m", "\e[32m", "\e[34m", "\e[96m", "\e[95m", "\e[92m", "\e[94m", "\e[37m",

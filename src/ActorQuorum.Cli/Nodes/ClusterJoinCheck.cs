@@ -16,11 +16,12 @@ internal static class ClusterJoinCheck
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A short timeout for a node that has joined before. It only checks the cluster id, and can start without a response.
+    /// The timeout for a node that has joined before. It is short because such a node only verifies the cluster id, and starts even
+    /// if there is no response.
     /// </summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Returns the settings with the cluster to join.</summary>
+    /// <summary>Returns the options, with <c>Join</c> set if this node is joining for the first time.</summary>
     /// <exception cref="CommandFailedException">
     /// The endpoint does not respond, belongs to another cluster, or has not added this node yet.
     /// </exception>

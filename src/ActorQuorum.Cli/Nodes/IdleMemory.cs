@@ -8,10 +8,10 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal sealed class IdleMemory : IDisposable
 {
-    // Heartbeats alone allocate less than this in one period.
+    // The node is idle if it allocates less than this per period. Heartbeats alone stay below this threshold.
     private const long MaxIdleAllocationBytes = 4 << 20;
 
-    // Compacting pauses the process. With a larger heap, the pause could cause an election.
+    // Larger heaps are not compacted, because the GC pause could be long enough to trigger an election.
     private const long MaxCompactedHeapBytes = 32 << 20;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
@@ -30,7 +30,7 @@ internal sealed class IdleMemory : IDisposable
         var isIdle = allocatedBytes - _allocatedBytes < MaxIdleAllocationBytes;
         if (isIdle && GC.GetTotalMemory(forceFullCollection: false) < MaxCompactedHeapBytes)
         {
-            // After one full collection, cheap ones keep the garbage of heartbeats from filling the heap again.
+            // Run a full collection when the node becomes idle. After that, gen 0 collections are enough for heartbeat garbage.
             if (_wasIdle) GC.Collect(0);
             else GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             TrimNativeHeap();
@@ -39,7 +39,10 @@ internal sealed class IdleMemory : IDisposable
         (_allocatedBytes, _wasIdle) = (allocatedBytes, isIdle);
     }
 
-    /// <summary>glibc keeps the memory that the JIT compiler has freed. Other C libraries do not have this function.</summary>
+    /// <summary>
+    /// Makes glibc return the memory that the JIT compiler has freed to the operating system. Does nothing with other C libraries,
+    /// which have no <c>malloc_trim</c>.
+    /// </summary>
     private static unsafe void TrimNativeHeap()
     {
         if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))

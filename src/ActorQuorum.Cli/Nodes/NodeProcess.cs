@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>A node and its server for clients. They start and stop together.</summary>
+/// <summary>Starts and stops a node together with its client-facing server.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
-    // Together, these timeouts must allow the process to exit within two seconds.
+    // The process must exit within two seconds of a stop request, so the sum of these timeouts must stay below that.
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(600);
 
@@ -51,9 +51,12 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the node, which remains a cluster member. Only a running role script can extend the stop timeout.</summary>
-    /// <param name="request">How the stop was requested.</param>
-    /// <param name="requestedAgain">Completes when the stop is requested again. The process then stops waiting.</param>
+    /// <summary>
+    /// Stops the node without removing it from the cluster. Waits up to <see cref="StopTimeout"/>, or longer if a role script is
+    /// still running.
+    /// </summary>
+    /// <param name="request">Whether to hand over leadership first.</param>
+    /// <param name="requestedAgain">Completes on a second stop request, such as another Ctrl-C, which cuts the wait short.</param>
     public async Task StopAsync(StopRequest request, Task requestedAgain)
     {
         if (request == StopRequest.HandOver)
@@ -67,7 +70,7 @@ internal sealed class NodeProcess : IAsyncDisposable
             _logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
     }
 
-    /// <summary>Waits for a role script after the node has stopped by itself.</summary>
+    /// <summary>After the node has failed, stops the server and waits for any running role script. Ignores shutdown errors.</summary>
     public Task WaitForScriptsAsync(Task requestedAgain) => Task.WhenAny(TryStopAsync(requestedAgain));
 
     public async ValueTask DisposeAsync()
@@ -96,7 +99,7 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     private async Task HandOverAsync()
     {
-        _logger.LogInformation("asked to leave");
+        _logger.LogInformation("shutdown requested");
         try
         {
             if (!await _node.HandOverAsync(HandOverTimeout).WaitAsync(HandOverTimeout))

@@ -6,7 +6,9 @@ internal enum StopRequest
 {
     Immediate,
 
-    /// <summary>Requested with <c>q</c>: hand over leadership, or say goodbye in the constant election, and then stop.</summary>
+    /// <summary>
+    /// Requested with <c>q</c>. Before it stops, a Raft node hands over leadership, and a constant-election node notifies its peers.
+    /// </summary>
     HandOver,
 }
 
@@ -40,7 +42,7 @@ internal sealed class StopRequests : IDisposable
 
     public Task<StopRequest> Requested => _requested.Task;
 
-    /// <summary>Completes when a signal arrives after the first request, because the user does not want to wait any longer.</summary>
+    /// <summary>Completes when a signal arrives during shutdown, which means that the user does not want to wait.</summary>
     public Task RequestedAgain => _requestedAgain.Task;
 
     public void Dispose()

@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Nodes;
 internal static partial class Terminal
 {
     /// <summary>
-    /// Whether this process runs in the background (<c>&amp;</c>). Reading from the terminal would then stop it (SIGTTIN).
+    /// Whether this process is a background job (<c>&amp;</c>). A background job that reads from the terminal is suspended (SIGTTIN).
     /// </summary>
     public static bool IsBackgroundJob()
     {
@@ -16,7 +16,7 @@ internal static partial class Terminal
         return foreground >= 0 && foreground != OwnGroup();
     }
 
-    /// <summary>Whether this process belongs to the foreground of a terminal. Ctrl-C then reaches it and its children.</summary>
+    /// <summary>Whether this process is in the terminal's foreground process group, where Ctrl-C also reaches its children.</summary>
     public static bool IsForeground()
     {
         if (OperatingSystem.IsWindows()) return true;

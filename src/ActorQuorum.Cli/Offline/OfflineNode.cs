@@ -20,7 +20,7 @@ internal sealed class OfflineNode
 
     public static ulong NewClusterId() => QuorumNode.NewId();
 
-    /// <summary>Returns an incarnation for a data directory. It is greater than all earlier ones.</summary>
+    /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
     public static ulong NewIncarnation() => QuorumNode.NewIncarnation(TimeProvider.System);
 
     public void AddTo(Command command, bool needsConfirmation = true)
@@ -45,7 +45,7 @@ internal sealed class OfflineNode
         }
     }
 
-    /// <summary>Tries an operation on the data directory, and falls back to <paramref name="whenRunning"/> if it is in use.</summary>
+    /// <summary>Runs <paramref name="whenStopped"/>, or <paramref name="whenRunning"/> if a node has locked the data directory.</summary>
     public static async Task<int> RunAsync(Func<int> whenStopped, Func<DataDirectoryException, Task<int>> whenRunning)
     {
         try

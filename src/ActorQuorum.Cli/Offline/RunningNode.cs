@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Offline;
 /// <summary>Sends solo and reset requests to a running node, whose data directory is locked and cannot be changed directly.</summary>
 internal sealed class RunningNode : IDisposable
 {
-    /// <summary>Handing over the leadership takes up to a second. Writing the log and the snapshot can take much longer.</summary>
+    /// <summary>The timeout for solo and reset requests. It is long because the node may have to write a large log and snapshot.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan DumpTimeout = TimeSpan.FromSeconds(10);
 

@@ -48,7 +48,6 @@ internal static class SnapshotDownload
                 file.Flush(flushToDisk: true);
             }
 
-            // Check the file before it gets its final name.
             _ = SnapshotContent.ReadAndVerify(part);
             File.Move(part, path);
         }

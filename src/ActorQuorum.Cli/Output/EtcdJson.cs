@@ -19,7 +19,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 
     public void Write(CompactionResponse answer) => json.WriteObject(() => WriteHeader(answer.Header));
 
-    /// <summary>For watches, etcdctl serializes its Go client's struct, whose field names differ from those in the API.</summary>
+    /// <summary>Uses the field names of etcd's Go client instead of those of the API, as <c>etcdctl watch</c> does.</summary>
     public void Write(WatchResponse answer) => json.WriteObject(() =>
     {
         WriteHeader(answer.Header, "Header");

@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>The option <c>-o</c>.</summary>
 internal sealed class OutputOption
 {
     private readonly OutputFormat _defaultFormat;

@@ -5,7 +5,7 @@ namespace ActorQuorum.Cli.Output;
 
 internal static class Tables
 {
-    // Without a terminal there is no width, and rows must not wrap, so that scripts can read them.
+    // The console width for redirected output. It is wide enough that rows do not wrap, so scripts can parse them.
     private const int RedirectedWidth = 240;
 
     public static Table Create(params string[] columns)

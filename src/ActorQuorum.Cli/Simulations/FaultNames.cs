@@ -12,15 +12,15 @@ internal static class FaultNames
     private static readonly ImmutableSortedDictionary<string, FaultKind> ByName =
         Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(GetName, fault => fault, StringComparer.Ordinal);
 
-    /// <summary>Membership changes. They are not faults, but use the same option.</summary>
+    /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
     private const string Members = "members";
 
     public static string All => string.Join(", ", ByName.Keys.Append(Members).Order(StringComparer.Ordinal));
 
     /// <summary>Parses names that are separated by commas, or <c>all</c> or <c>none</c>.</summary>
     /// <returns>
-    /// The faults, and a predicate for the seeds that change the membership. With <c>all</c>, only even seeds do, because some
-    /// bugs appear only with a fixed membership.
+    /// The faults, and a predicate that returns whether a seed's run includes membership changes. With <c>all</c>, it is true only
+    /// for even seeds, because some bugs appear only with a fixed membership.
     /// </returns>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
     public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers) Parse(string text)

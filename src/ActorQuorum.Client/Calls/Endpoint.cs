@@ -14,7 +14,7 @@ internal sealed class Endpoint : IDisposable
     private static readonly string[] NotTakenMessages =
         ["etcdserver: no leader", "etcdserver: leader changed", "actorquorum: this node is not part of a cluster"];
 
-    // Permission errors with this prefix depend on the address that was called. Errors about the user begin with "etcdserver: ".
+    // Marks permission errors that are specific to one endpoint. Errors about the user's permissions begin with "etcdserver: " instead.
     private const string ActorQuorumPrefix = "actorquorum: ";
 
     // .NET's message when the server closes a new connection before accepting a request, as a TLS node does with plaintext clients.
@@ -40,7 +40,7 @@ internal sealed class Endpoint : IDisposable
         {
             ConnectCallback = ConnectAsync, UseProxy = false,
 
-            // Some calls have no deadline, and a paused node keeps its connections.
+            // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
             KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
         };
         var loginHandler = login is null ? null : new LoginHandler(login, sockets);

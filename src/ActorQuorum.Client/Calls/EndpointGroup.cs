@@ -147,7 +147,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     private async Task<(ProbeResult Result, string Reason)> ProbeAsync(
         Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
     {
-        // With a single endpoint, there is no alternative to probe for.
+        // Skip the probe if there is no other endpoint to fail over to.
         if (endpoints.Count == 1) return (ProbeResult.Ready, "");
         try
         {

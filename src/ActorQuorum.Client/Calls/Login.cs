@@ -7,7 +7,7 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>The credentials and the cached token, shared by all endpoints.</summary>
 internal sealed class Login(string name, string password, TimeProvider time)
 {
-    // A node that has not seen a token before accepts it only within five minutes of when it was issued.
+    // How long a token is cached. A node rejects a token that is over five minutes old, unless that node has seen it before.
     private static readonly TimeSpan s_tokenLifetime = TimeSpan.FromMinutes(4);
 
     private volatile IssuedToken? _issued;
@@ -37,7 +37,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return token;
     }
 
-    /// <summary>Discards the cached login if the error rejects it, so that the next call logs in again. Returns whether it did.</summary>
+    /// <summary>Discards the cached token and returns true if the error means that the client must log in again.</summary>
     public bool ResetIfRejected(string error)
     {
         var isRejected = error == AuthRefusal.BadToken.Error || error == AuthRefusal.OldCredentials.Error

@@ -11,7 +11,7 @@ namespace ActorQuorum.Client.Calls;
 /// <param name="timeout">How long to keep trying to resume. May be infinite.</param>
 internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 {
-    // Asks the node to cancel the watch when it has no leader, because it would no longer receive changes.
+    // Asks the node to cancel the watch if the node loses its leader, because a node without a leader receives no changes.
     private static readonly Metadata s_requireLeader = new() { { "hasleader", "true" } };
     private static readonly TimeSpan s_retryDelay = TimeSpan.FromMilliseconds(200);
 
@@ -81,8 +81,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     }
 
     /// <summary>
-    /// A revision is never split across responses. A response without events means that nothing changed up to the revision in its
-    /// header.
+    /// Returns the revision from which to resume the watch. A revision is never split across responses, and a response without events
+    /// means that nothing changed up to the revision in its header.
     /// </summary>
     private static long GetNextRevision(WatchResponse response) =>
         1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);

@@ -11,8 +11,8 @@ internal sealed record DurableState(HardState State, IReadOnlyList<Entry> Entrie
     public LogBase Base { get; init; } = new(0, 0, IsReset: false);
 
     /// <summary>
-    /// The snapshot that the state machine was restored from. It may extend past the end of the log if the node crashed while
-    /// installing it.
+    /// The snapshot that the state machine was restored from. It may extend past the end of the log if the node crashed during
+    /// snapshot installation.
     /// </summary>
     public SnapshotMetadata Snapshot { get; init; } = SnapshotMetadata.None;
 

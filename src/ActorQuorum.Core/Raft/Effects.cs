@@ -28,7 +28,7 @@ internal readonly record struct ChangeDone(long RequestId, Membership Membership
 /// </summary>
 internal readonly record struct ChangeRefused(long RequestId, MembershipRefusal Refusal, string Text);
 
-/// <summary>The current configuration was appended, truncated, installed or committed.</summary>
+/// <summary>Reports that the cluster configuration has changed or has been committed.</summary>
 /// <param name="Latest">The latest configuration in the log, which is in force.</param>
 /// <param name="IsCommitted">Whether it is known to be committed.</param>
 /// <param name="Departing">Removed members that have not learned of their removal yet. Keep them connected while they are listed.</param>
@@ -46,7 +46,7 @@ internal enum RoleCause
     /// <summary>A quorum voted for this node.</summary>
     VotesWon,
 
-    /// <summary>A quorum refused its vote, or the election timed out.</summary>
+    /// <summary>A majority refused to vote for this node, or the election timed out.</summary>
     ElectionLost,
 
     /// <summary>A message with a higher term arrived.</summary>
@@ -65,7 +65,7 @@ internal enum RoleCause
     Detached,
 }
 
-/// <summary>A change of role, term or leader. It appears in the node's log.</summary>
+/// <summary>A change of role, term or leader, with the details needed for logging.</summary>
 /// <param name="From">The previous role.</param>
 /// <param name="To">The new role.</param>
 /// <param name="Term">The new term.</param>
@@ -78,7 +78,7 @@ internal sealed record RoleChange(
     Role From, Role To, long Term, MemberId Leader, RoleCause Cause, MemberId Other, TimeSpan Silence, ImmutableArray<MemberId> Votes);
 
 /// <summary>
-/// The results of a turn, which the actors must carry out. Each core reuses one instance and clears it before each turn.
+/// The work that the actors must carry out after <see cref="RaftCore.EndTurn"/>. Each core clears and reuses a single instance.
 /// </summary>
 internal sealed class Effects
 {

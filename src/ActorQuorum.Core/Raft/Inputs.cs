@@ -47,7 +47,7 @@ internal sealed record HandOver(MemberId Successor) : RaftInput
 /// <summary>A request to change the membership.</summary>
 internal sealed record ChangeMembers(long RequestId, MembershipChange Change) : RaftInput;
 
-/// <summary>A snapshot on this node is durable, so its entries are no longer needed.</summary>
+/// <summary>This node has stored a snapshot, so the log entries that the snapshot covers can be compacted.</summary>
 internal sealed record SnapshotTaken(long Index) : RaftInput;
 
 /// <summary>A requested snapshot has been sent in full. The follower replies after installing it.</summary>

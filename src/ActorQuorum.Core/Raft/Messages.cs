@@ -10,7 +10,7 @@ namespace ActorQuorum.Core.Raft;
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The sender's current term.</param>
 /// <param name="Incarnation">
-/// The incarnation of the sender's data directory. A reply counts only if the log binds the sender to this incarnation.
+/// The number that identifies the sender's data directory. A reply counts for a quorum only if the configuration has the same number.
 /// </param>
 internal abstract record RaftMessage(int Group, MemberId From, MemberId To, long Term, ulong Incarnation);
 
@@ -97,7 +97,7 @@ internal enum FoundingPhase
 }
 
 /// <summary>
-/// Announces a node's incarnation until the node is proven (docs/deviations.md, "Identity").
+/// Announces a node's <see cref="Voter.Incarnation"/>. It is resent until the node is allowed to vote (docs/deviations.md, "Identity").
 /// <paramref name="View"/> lists the founding members that the sender has stored.
 /// </summary>
 internal sealed record Introduction(

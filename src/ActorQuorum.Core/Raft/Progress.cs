@@ -26,7 +26,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>When the leader stops trying to notify the follower of its removal.</summary>
     public TimeSpan RemovalDeadline { get; private set; }
 
-    /// <summary>The incarnation that this progress describes; zero before the first reply.</summary>
+    /// <summary>The follower's <see cref="Voter.Incarnation"/>; zero before its first reply.</summary>
     public ulong Incarnation { get; private set; }
 
     /// <summary>Whether the follower reports that it counts for quorums.</summary>
@@ -156,8 +156,8 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     public void SnapshotFailed() => SnapshotFailures++;
 
     /// <summary>
-    /// Stops waiting for a snapshot that failed or was not installed in time. The leader probes the follower again, because only the
-    /// reply may have been lost. No other snapshot is sent before <paramref name="retryAt"/>.
+    /// Stops waiting for a snapshot that failed or was not installed in time. The leader probes the follower again, in case the snapshot
+    /// was installed but the reply was lost. No new snapshot is sent before <paramref name="retryAt"/>.
     /// </summary>
     public void EndSnapshot(TimeSpan retryAt)
     {

@@ -24,7 +24,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A member that cannot campaign forgets a silent leader, so that it accepts other candidates and introduces itself to all members.
+    /// Forgets a silent leader when this member cannot start an election itself. The member can then accept other candidates.
     /// </summary>
     private void ForgetLeader()
     {
@@ -81,8 +81,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §5.2, §5.4.1: a node has one vote per term, and gives it only to a candidate whose log is at least as up to date. An unproven
-    /// node has no vote.
+    /// Raft §5.2, §5.4.1: a node has one vote per term, and grants it only to a candidate whose log is at least as up to date as its own.
+    /// A node cannot vote until the cluster has accepted its data directory.
     /// </summary>
     private bool CanVoteFor(RequestVote request) =>
         CanVote
@@ -113,7 +113,7 @@ internal sealed partial class RaftCore
         var expectedRole = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
         if (Role != expectedRole || reply.RequestTerm != Term) return;
 
-        // A reply counts only if the log binds the sender to this incarnation. Otherwise a member with a wiped disk could vote twice.
+        // Count a reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
         if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
         CountVotes();

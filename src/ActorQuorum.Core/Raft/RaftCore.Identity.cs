@@ -6,7 +6,8 @@ namespace ActorQuorum.Core.Raft;
 
 /// <content>
 /// Identity (docs/deviations.md). A member that loses its data directory forgets its vote and the entries that it acknowledged.
-/// A member therefore votes and counts for quorums only if the cluster has recorded its incarnation, at founding or in a log entry.
+/// Each data directory therefore has a unique number, its incarnation. The cluster records ("binds") that number at founding or in a
+/// later log entry. Only then is the member "proven", which means that it can vote and counts for quorums.
 /// </content>
 internal sealed partial class RaftCore
 {
@@ -121,8 +122,8 @@ internal sealed partial class RaftCore
     private bool IsSuperseded => _memberships.Latest.GetIncarnation(Self) > _options.Incarnation;
 
     /// <summary>
-    /// Whether this node or the candidate runs on a data directory that has been replaced. If both the old and the new directory voted,
-    /// the member would have two votes. An incarnation newer than the bound one is accepted, because a later entry may bind it.
+    /// Whether this node or the candidate runs on a data directory that has been replaced. A member running on both its old and its new
+    /// directory would otherwise have two votes. A higher incarnation is accepted, because this node may not have its binding entry yet.
     /// </summary>
     private bool UsesOldIncarnation(RequestVote request) =>
         IsSuperseded || request.Incarnation < _memberships.Latest.GetIncarnation(request.From);

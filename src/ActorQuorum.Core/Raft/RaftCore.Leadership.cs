@@ -52,7 +52,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        // Entries stay in the log even if their clients give up, so the log would grow without bound while nothing can be committed.
+        // Limit uncommitted entries. They stay in the log even if their clients give up, so the log could otherwise grow without bound.
         if (_log.SizeBetween(CommitIndex, _log.LastIndex) > _options.UncommittedSizeBytes)
         {
             _effects.Refused.Add(new(propose.RequestId, IsOverloaded: true));
@@ -130,8 +130,8 @@ internal sealed partial class RaftCore
         follower.CanVote = canVote;
         follower.LastHeard = _now;
 
-        // A member that was removed and re-added with the same data directory still remembers its votes. Its introduction would only
-        // supply its name, so bind it immediately if the name is already known.
+        // A member that was removed and re-added with the same data directory still remembers its votes. If its name is already known,
+        // record its incarnation now, because its Introduction message would add nothing.
         if (canVote && _memberships.Latest.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 })
             Bind(reply.From, reply.Incarnation, null);
         return follower;
@@ -167,8 +167,8 @@ internal sealed partial class RaftCore
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
     /// <summary>
-    /// A follower's replies count for a quorum only if the log binds its current incarnation and the follower knows that the binding is
-    /// committed. A follower therefore never helps commit its own binding.
+    /// A follower's replies count for a quorum only if a log entry records its current data directory and the follower knows that this
+    /// entry is committed. A follower therefore never helps commit the entry that gives it a vote.
     /// </summary>
     private bool CountsForQuorum(Progress follower) =>
         follower.CanVote && follower.Incarnation == _memberships.Latest.GetIncarnation(follower.Id);

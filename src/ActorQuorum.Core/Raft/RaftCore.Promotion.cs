@@ -45,7 +45,7 @@ internal sealed partial class RaftCore
             member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));
 
     /// <summary>
-    /// Whether a learner can become a voter without delaying commits: it is reachable, bound and proven, and keeps up with the log.
+    /// Whether a learner can become a voter without delaying commits: it is reachable, is eligible to vote, and keeps up with the log.
     /// </summary>
     private bool IsCaughtUp(MemberId id) =>
         FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)

@@ -51,7 +51,7 @@ internal sealed partial class RaftCore
         _roundReads = [];
     }
 
-    /// <summary>Returns the last round that a quorum answered. It also confirms all earlier rounds.</summary>
+    /// <summary>Returns the latest heartbeat round that a quorum has acknowledged. Earlier rounds are implicitly confirmed.</summary>
     private long ConfirmedRound() =>
         _memberships.Latest.GetQuorumIndex(id =>
             id == Self ? _round : FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.ConfirmedRound : 0);

@@ -77,7 +77,7 @@ internal sealed partial class RaftCore
         Follow(append.Term, append.From);
         _session = append.Session;
 
-        // A snapshot is about to replace the log, which would invalidate any reply. The leader will retry.
+        // Ignore the request while a snapshot is being installed, because the log is about to be replaced. The leader will retry.
         if (_installing is not null) return;
         if (!_log.Matches(append.PreviousIndex, append.PreviousTerm))
         {
@@ -121,8 +121,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §5.3, "the protocol can be optimized": the follower returns the last position where the logs may match, so that one answer
-    /// skips a whole term.
+    /// Rejects an AppendEntries, with a hint about the last index at which the logs may match. The leader can then backtrack a whole term
+    /// at a time (Raft §5.3, "the protocol can be optimized").
     /// </summary>
     private void RefuseAppend(AppendEntries append)
     {

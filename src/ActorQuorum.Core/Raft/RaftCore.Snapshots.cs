@@ -57,7 +57,7 @@ internal sealed partial class RaftCore
         _memberships.CompactedTo(index);
     }
 
-    /// <summary>Returns the lowest base index that satisfies both limits.</summary>
+    /// <summary>Returns the index up to which the log must be compacted for the retained tail to stay within both limits.</summary>
     private long MinIndexWithin(long entries, long sizeBytes) =>
         Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 

@@ -11,7 +11,7 @@ internal sealed partial class RaftCore
     private TimeSpan _nextGrace;
     private bool _wasLastTickLate;
 
-    /// <summary>A longer gap between two ticks means that the process was paused.</summary>
+    /// <summary>The longest normal gap between two ticks. A longer gap means that the process was paused.</summary>
     private TimeSpan PauseTolerance => _options.ElectionTimeout / 2;
 
     /// <summary>Whether this process was paused so recently that replies from other members may still be unread.</summary>

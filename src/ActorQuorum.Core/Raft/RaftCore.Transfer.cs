@@ -13,7 +13,7 @@ internal sealed partial class RaftCore
     private bool _isTransferSent;
 
     /// <summary>
-    /// Stops accepting proposals, so that the successor can catch up. The transfer is cancelled after an election timeout.
+    /// Starts a leadership transfer, which is cancelled after an election timeout. Proposals are refused so the successor can catch up.
     /// </summary>
     private void OnHandOver(Membership membership, MemberId successor = default)
     {
@@ -39,8 +39,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Hands over leadership if the disk hangs. Heartbeats never touch the disk, so the leader would otherwise keep its quorum without
-    /// applying anything. This check is not part of the Raft paper.
+    /// Hands over leadership if the disk hangs. Heartbeats never touch the disk, so this node would otherwise remain the leader while
+    /// unable to apply entries. This check is not part of the Raft paper.
     /// </summary>
     private void CheckDisk()
     {

@@ -107,7 +107,7 @@ internal sealed partial class RaftCore
         AdvanceMembership();
         BeginReadRound();
 
-        // Do this first, so that nothing is sent to a member that this turn removes.
+        // Drop removed members before SendAppends, so that nothing more is sent to them.
         RemoveDeparted();
         SendAppends();
         SendAcknowledgement();

@@ -9,7 +9,7 @@ internal sealed record RaftOptions
 
     public required MemberId Self { get; init; }
 
-    /// <summary>The incarnation of this member's data directory. It must be greater than those of all earlier directories.</summary>
+    /// <summary>The number that identifies this member's data directory. It must increase whenever the directory is replaced.</summary>
     public required ulong Incarnation { get; init; }
 
     /// <summary>The founding members including this one, in ascending order; none for a node that joins.</summary>

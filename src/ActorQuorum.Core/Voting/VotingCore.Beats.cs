@@ -18,13 +18,13 @@ internal sealed partial class VotingCore
     private long _sequence;
 
     /// <summary>
-    /// Coalesces rapid changes into one beat. Becoming master or resigning bypasses this delay, because other nodes are waiting for it.
+    /// The minimum interval between beats, which coalesces rapid changes. Becoming master or resigning is announced without this delay.
     /// </summary>
     private TimeSpan MinPause => _options.Heartbeat / 4;
 
     private AnnouncedState CurrentAnnouncement => new(AnnouncedClaim, AnnouncedStamp, _vote, AnnouncedJoining, _participation);
 
-    /// <summary>The roster stamp to announce. It is empty after a switch of formations until the new epoch is durable.</summary>
+    /// <summary>The roster stamp to announce. After this node switches formations, it is empty until the new epoch is durable.</summary>
     private RosterStamp AnnouncedStamp => AnnouncedClaim.Epoch.Formation == _epoch.Formation ? _roster.Stamp : default;
 
     /// <summary>The formation that this node asks to join. Once admitted, the node keeps asking until the new epoch is durable.</summary>

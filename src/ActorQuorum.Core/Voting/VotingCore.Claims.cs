@@ -108,8 +108,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether an acting master has dropped this node from a newer roster, because it considered the node gone or another incarnation
-    /// took its name. This applies even if this node has claimed a higher epoch.
+    /// Whether an acting master has removed this node from the roster, because the node seemed to have left or another process took its
+    /// name. The removal is valid even if this node has claimed a higher epoch.
     /// </summary>
     private bool IsRemovedBy(RosterUpdate update) =>
         update.ClaimState == ClaimState.Acting && update.Epoch.Formation == _epoch.Formation
@@ -125,7 +125,7 @@ internal sealed partial class VotingCore
         OnOwnMasterRoster(update);
     }
 
-    /// <summary>Decides whether to accept a claimant's or master's higher epoch. This node must not be bound to another master.</summary>
+    /// <summary>Decides whether to accept a peer's higher epoch. Call only if this node is not following a different master.</summary>
     private void ConsiderEpoch(Peer peer, RosterUpdate update)
     {
         var isActing = update.ClaimState == ClaimState.Acting;

@@ -59,7 +59,7 @@ internal sealed partial class VotingCore
         OnGoodbyeAcknowledged(goodbye.From);
         if (!IsPlausible(goodbye.Counter) || _departed.ContainsKey(goodbye.From) || !_peers.TryGetValue(goodbye.From, out var peer)) return;
 
-        // Another master's lease may depend on this member, so the member keeps counting until its promise to that master expires.
+        // Keep counting the member toward majorities until its promise to follow its master expires. That master's lease may rely on it.
         RecordDeparture(new(peer.Member, _now, goodbye.IsFree || WasFollowingThisMaster(goodbye) ? _now : _now + _options.LostAfter));
         if (peer.Id == _holder) _isReleased = true;
         _seenCounter = Math.Max(_seenCounter, goodbye.Counter);
@@ -68,8 +68,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether the departing member was following this master. No other lease can then depend on the member, so it stops counting
-    /// immediately. Without this rule, a master could lose its majority when one of its slaves leaves.
+    /// Whether the departing member was following this master. If so, no other master's lease depends on the member, and it is excluded
+    /// from majorities immediately. Without this rule, a master could lose its majority when one of its slaves leaves.
     /// </summary>
     private bool WasFollowingThisMaster(Goodbye goodbye) =>
         IsActingNow && goodbye.Epoch.Formation == _epoch.Formation

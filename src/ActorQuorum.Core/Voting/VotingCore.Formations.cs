@@ -46,9 +46,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether this node can join the roster's formation. Switching discards the epoch and roster that the node accepted earlier, so the
-    /// entry must stem from its latest join request. Only an acting master can readmit a node that has left the formation, because a
-    /// claimant may not know everything that the node agreed to there.
+    /// Whether this node can switch to the sender's formation. Switching discards the current epoch and roster, so
+    /// <paramref name="entry"/> must reflect this node's latest join request. Only an acting master can readmit a former member, because
+    /// a node that is still claiming mastership may not know which epochs and rosters that member had accepted.
     /// </summary>
     private bool CanSwitchFormation(RosterUpdate update, RosterEntry entry, bool isActing)
     {

@@ -21,8 +21,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Ticks are frequent, so a long gap between two inputs means that the process was paused. Messages that arrived during the pause
-    /// are still unread, so silence is measured from the end of the pause. A master's lease is never extended.
+    /// Detects a process pause from a long gap between two inputs, and restarts the peers' silence timers, because their messages may
+    /// still be unread. The master's lease is not extended.
     /// </summary>
     private void ExtendDeadlinesAfterPause(TimeSpan before)
     {

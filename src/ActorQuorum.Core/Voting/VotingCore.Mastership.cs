@@ -75,7 +75,7 @@ internal sealed partial class VotingCore
             Resign($"a majority votes for {peer.Member}");
     }
 
-    /// <summary>Moves this master to a higher epoch, because a node accepts only an epoch above its own counter.</summary>
+    /// <summary>Moves this master to a higher epoch. A node rejects any epoch that does not exceed the last one it accepted.</summary>
     private void RaiseEpoch()
     {
         if (!_isEpochDurable || _actingEpoch != _epoch || NextCounter >= MaxCounter) return;

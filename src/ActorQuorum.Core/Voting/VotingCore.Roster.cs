@@ -105,7 +105,7 @@ internal sealed partial class VotingCore
     {
         if (FindNameHolder(peer) is { } holder)
         {
-            // Row QC-10: the holder may be this peer's previous incarnation, not yet detected as lost. Refuse only if it is still sending.
+            // Row QC-10: refuse the peer only if the name's holder is still sending. The holder may be the same node before a restart.
             if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
             return false;
         }
@@ -144,8 +144,8 @@ internal sealed partial class VotingCore
 
     /// <summary>
     /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
-    /// request. Only messages received after this node learned of the entry are considered, because a founder counts lost nodes
-    /// regardless of their last message (row QC-5).
+    /// request. Messages received before this node learned of the entry are ignored, because <see cref="FoundingRoster"/> deliberately
+    /// includes lost nodes, whatever they last announced (row QC-5).
     /// </summary>
     private bool IsObsolete(RosterEntry entry, Peer peer)
     {

@@ -24,7 +24,7 @@ internal sealed partial class VotingCore
     private bool _areOthersCached;
 
     /// <summary>
-    /// The other known nodes, ordered by id, excluding those that said goodbye. The array is cached until the rules are evaluated again.
+    /// The other known nodes, ordered by id, excluding those that said goodbye. The array is cached until <see cref="Decide"/> runs again.
     /// </summary>
     public ImmutableArray<MemberView> Others
     {

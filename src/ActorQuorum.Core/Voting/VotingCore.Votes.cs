@@ -31,8 +31,8 @@ internal sealed partial class VotingCore
 
     /// <summary>
     /// Returns the best candidate among the formation's members that have the newest roster. A vote for any other node would be wasted,
-    /// because its claim would be refused (Raft §5.4.1). A peer that is missing from this node's roster still qualifies if it has a newer
-    /// roster, which may have admitted it. A node without a formation uses this method to vote in the formation that it may join.
+    /// because its claim would be refused (Raft §5.4.1). A peer with a newer roster qualifies even if this node's roster does not list it
+    /// yet. A node without a formation also calls this method, to vote in the formation that it expects to join.
     /// </summary>
     private MemberId FindBestCandidate(FormationId formation)
     {

@@ -45,7 +45,7 @@ internal sealed partial class VotingCore
     /// <summary>The known acting master, or null.</summary>
     public VotingMember? Master { get; private set; }
 
-    /// <summary>The last accepted epoch, or none without a formation.</summary>
+    /// <summary>The last accepted epoch, or none if this node does not belong to a formation.</summary>
     public VotingEpoch Epoch => _epoch;
 
     public VotingEpoch DurableEpoch { get; private set; }

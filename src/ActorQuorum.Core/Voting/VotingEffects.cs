@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// The results of a turn, which the actors must carry out in the order in which the properties are declared.
+/// The work that the actors must carry out after <see cref="VotingCore.EndTurn"/>, in the order in which the properties are declared.
 /// Each core reuses one instance and clears it before each turn.
 /// </summary>
 internal sealed class VotingEffects
@@ -29,7 +29,7 @@ internal sealed class VotingEffects
 
     public List<VotingEvent> Events { get; } = [];
 
-    /// <summary>Why the node must stop, or null to keep running. Later turns produce no effects.</summary>
+    /// <summary>Why the node must stop, or null to keep running. Once it has stopped, the core produces no more effects.</summary>
     public VotingStop? Stop { get; set; }
 
     public bool IsEmpty =>

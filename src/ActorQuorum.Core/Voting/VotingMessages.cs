@@ -41,7 +41,7 @@ internal enum Participation
 /// <param name="Sequence">The sender's sequence number. Out-of-order messages are ignored.</param>
 /// <param name="SentAt">The send time, by the sender's clock.</param>
 /// <param name="EchoedAt">The <paramref name="SentAt"/> of the last beat from the receiver; zero if there was none.</param>
-/// <param name="Epoch">The last epoch that the sender has durably accepted; none without a formation.</param>
+/// <param name="Epoch">The last epoch that the sender has durably accepted; none if it does not belong to a formation.</param>
 /// <param name="Master">The master of that epoch, if the sender still follows it.</param>
 /// <param name="ClaimState">The state of the sender's own claim to that epoch.</param>
 /// <param name="Stamp">The version of the sender's roster.</param>

@@ -52,7 +52,7 @@ internal sealed record VotingOptions
     /// <summary>How long the votes of all live nodes must stay unchanged before the winner claims mastership.</summary>
     public TimeSpan Settle { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a new node looks for others before it founds a formation.</summary>
+    /// <summary>How long a new node looks for an existing master before it can become master itself.</summary>
     public TimeSpan Discovery { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The length of the master's lease, measured from when it sent a beat that a majority acknowledged.</summary>

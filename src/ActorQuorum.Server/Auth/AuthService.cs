@@ -18,8 +18,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
-        // Without a leader, use the local state, so that operators can still log in and repair the cluster. This does not work while
-        // the node is replaying its log, because it has no users yet.
+        // Without a leader, use the local state, so that operators can still log in and repair the cluster. The exception is a node
+        // that is still replaying its log, because it has not loaded the users yet.
         var knowsUsers = access.State != AuthState.Locked;
         var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
         if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();

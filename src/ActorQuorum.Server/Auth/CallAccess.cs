@@ -44,7 +44,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         /// </summary>
         Administration = 0,
 
-        /// <summary>Like <see cref="Administration"/>, but the service checks the call after it has read the users.</summary>
+        /// <summary>Like <see cref="Administration"/>, but checked later, by <see cref="CheckMemberChangeAsync"/>.</summary>
         MemberChange,
 
         /// <summary>
@@ -61,7 +61,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         /// <summary>The service checks the call itself, if necessary.</summary>
         CheckedByService,
 
-        /// <summary>The call is about keys, leases or locks. The state machine checks it.</summary>
+        /// <summary>A key, lease or lock operation, which the state machine authorizes.</summary>
         Data,
     }
 
@@ -156,7 +156,10 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     private static RpcException PermissionDenied(string reason) =>
         new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
 
-    /// <summary>If the node listens only on an external address, a local client connects from that same address.</summary>
+    /// <summary>
+    /// Whether the client is on this machine. A local client that connects to the node's external address has that address as its
+    /// source, not loopback.
+    /// </summary>
     private static bool IsLocal(ConnectionInfo connection) =>
         connection.RemoteIpAddress is not { } remote
         || IPAddress.IsLoopback(remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote)
@@ -193,7 +196,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     {
         if (!auth.IsEnabled) return default;
 
-        // The headers are read from HTTP, because gRPC's collection throws if any header has a name that is not valid in gRPC.
+        // Read the raw HTTP headers, because context.RequestHeaders throws if any header name is not a valid gRPC metadata key.
         var http = context.GetHttpContext();
         if (FindToken(http.Request.Headers) is not { } token) return GetCaller(auth, http.Features.Get<CertificateUser>(), http.Connection);
         if (token.StartsWith(Bearer, StringComparison.Ordinal)) token = token[Bearer.Length..];
@@ -202,7 +205,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         throw AuthRefusal.BadToken.ToException();
     }
 
-    /// <summary>The user in the client's certificate. As in etcd, a token takes precedence.</summary>
+    /// <summary>Returns the user named in the client certificate. As in etcd, this applies only to calls without a token.</summary>
     private Caller GetCaller(AuthState auth, CertificateUser? certificate, ConnectionInfo connection)
     {
         if (certificate is null) return default;

@@ -4,7 +4,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Hashes passwords outside the actors, because hashing is slow. It uses at most half of the processors, and limits the number of callers.
+/// Runs slow password hashing outside the actors. The queue is bounded, and uses at most half of the CPU cores.
 /// </summary>
 internal sealed class PasswordQueue : IDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class PasswordQueue : IDisposable
     private readonly SemaphoreSlim _slots = new(Math.Max(1, Environment.ProcessorCount / 2));
     private int _count;
 
-    /// <summary>Waits until a processor is free, and runs <paramref name="work"/> on the thread pool.</summary>
+    /// <summary>Waits for a free slot, and runs <paramref name="work"/> on the thread pool.</summary>
     /// <exception cref="RpcException">Too many callers are waiting.</exception>
     public async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken)
     {

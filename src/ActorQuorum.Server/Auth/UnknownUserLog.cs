@@ -7,7 +7,7 @@ namespace ActorQuorum.Server.Auth;
 /// <summary>Logs rejected calls from deleted or unknown users, at most once per user and period.</summary>
 internal sealed class UnknownUserLog(ILogger log, TimeProvider time)
 {
-    // Prevents log flooding, because anyone can send a token with an arbitrary name.
+    // The maximum number of warnings per period. Without it, anyone could flood the log by sending tokens with made-up names.
     private const int MaxLines = 20;
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(10);
 

@@ -4,7 +4,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Builds the cluster overview from the latest surveys.</summary>
+/// <summary>Builds the cluster overview from successive polls of all members (<see cref="ClusterSurvey"/>).</summary>
 internal sealed class ClusterObserver
 {
     private const double P99 = 0.99;

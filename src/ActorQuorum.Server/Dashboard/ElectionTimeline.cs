@@ -16,7 +16,7 @@ internal static class ElectionTimeline
             .Take(MaxElections)
             .Select(term =>
             {
-                // Prefer the most complete record, then the oldest, because a member that started later learned of the leader late.
+                // Prefer the most complete record. Among those, the oldest is closest to the actual time of the election.
                 var (from, record) = term.OrderByDescending(entry => !entry.Record.Leader.IsNone)
                     .ThenByDescending(entry => entry.Record.Cause != ElectionCause.Unknown)
                     .ThenByDescending(entry => entry.Record.Age).First();

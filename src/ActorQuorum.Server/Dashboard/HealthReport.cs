@@ -7,7 +7,7 @@ namespace ActorQuorum.Server.Dashboard;
 /// <summary>Describes the health of a cluster in plain language, with a remedy for each problem.</summary>
 internal sealed class HealthReport
 {
-    /// <summary>Longer than elections take, even on a busy machine.</summary>
+    /// <summary>How long a missing leader is reported as a normal election. Elections finish sooner, even on a busy machine.</summary>
     private static readonly TimeSpan s_electionGracePeriod = TimeSpan.FromSeconds(5);
 
     private const double QuotaWarningRatio = 0.9;

@@ -2,10 +2,10 @@ using ActorQuorum.Actors.Surveys;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>The latest states of a member, from which rates are calculated.</summary>
+/// <summary>A sliding window of one member's status reports, from which rates and latencies are calculated.</summary>
 internal sealed class ObservedMember
 {
-    /// <summary>Long enough for a busy member that misses one or two requests.</summary>
+    /// <summary>How long a connected member may fail to respond before it is shown as silent. Allows one or two missed polls.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
 
     private const int MaxSummaries = 6;
@@ -49,7 +49,7 @@ internal sealed class ObservedMember
         (Info, _isConnected) = (surveyed.Member, surveyed.IsConnected);
         if (surveyed.Summary is { } summary)
         {
-            // A restarted member counts from zero again.
+            // A restart resets the member's counters, so discard the earlier samples.
             if (summary.Uptime <= Summary?.Uptime) _summaries.Clear();
             if (_summaries.Count == MaxSummaries) _summaries.Dequeue();
             _summaries.Enqueue(summary);

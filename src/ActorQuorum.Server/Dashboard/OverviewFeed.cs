@@ -16,7 +16,7 @@ internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimePr
     private int _readers;
     private bool _isRunning;
 
-    /// <summary>Returns the latest overview, and then each new one. A slow reader misses some.</summary>
+    /// <summary>Yields the latest overview, and then each new one. Overviews are skipped if the reader falls behind.</summary>
     /// <exception cref="QuorumException">The node has stopped.</exception>
     public async IAsyncEnumerable<ClusterOverview> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -58,7 +58,7 @@ internal sealed class HostedApi : IDisposable
         lifetime.ApplicationStopped.Register(Dispose);
     }
 
-    /// <summary>The route patterns of gRPC and JSON.</summary>
+    /// <summary>The route patterns of the gRPC services and the JSON gateway.</summary>
     public static IEnumerable<string> ApiPaths =>
     [
         .. s_services.SelectMany(file => file.Services).Select(service => $"/{service.FullName}/{{method}}"),
@@ -103,7 +103,7 @@ internal sealed class HostedApi : IDisposable
     {
         var api = _api.Value;
 
-        // The API checks the size of each message. Kestrel would limit the whole stream of a watch.
+        // Disable Kestrel's body size limit, which would apply to a whole watch stream. The API limits each message instead.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } body) body.MaxRequestBodySize = null;
         var (endpoint, services) = (context.GetEndpoint(), context.Features.Get<IServiceProvidersFeature>());
         using var abortRegistration = _stopping.Token.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
@@ -153,7 +153,7 @@ internal sealed class HostedApi : IDisposable
 
     private void OnStarted()
     {
-        // Metrics are exported from now on, even without requests.
+        // Create the API now, so that metrics are exported even if no request ever arrives.
         _ = _api.Value;
         var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.Client ?? "";
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];

@@ -61,7 +61,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         }
     }
 
-    /// <summary>Needed because a service may return normally when its stream is cancelled.</summary>
+    /// <summary>Fails a stream that was cancelled for lack of a leader, even if the service method returned normally.</summary>
     private static void ThrowIfLeaderIsLost(ServerCallContext context)
     {
         if (LeaderRequirement.IsLost(context.GetHttpContext()))

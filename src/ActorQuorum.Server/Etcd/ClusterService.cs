@@ -15,14 +15,16 @@ namespace ActorQuorum.Server.Etcd;
 /// </summary>
 internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? isTls = false) : Cluster.ClusterBase
 {
-    /// <summary>The cheapest query: it counts one key. Any linearizable query confirms that the node is up to date.</summary>
+    /// <summary>
+    /// A minimal query that counts one key. Run linearizably, it acts as a read barrier that brings this node up to date.
+    /// </summary>
     public static ReadOnlyMemory<byte> Probe { get; } =
         Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
 
     // As in etcd, membership responses have no revision.
     private ResponseHeader Header => node.HeaderAt(revision: 0);
 
-    /// <summary>No user is needed, because clients ask for the members before they log in.</summary>
+    /// <summary>Requires no authentication, because clients list the members before they log in.</summary>
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
     {
         if (request.Linearizable)

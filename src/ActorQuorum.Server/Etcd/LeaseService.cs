@@ -35,8 +35,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     }
 
     /// <summary>
-    /// Clients send the keep-alives for all their leases on one stream, so they are forwarded to the leader concurrently. Responses
-    /// are sent in request order.
+    /// Forwards keep-alives to the leader concurrently, because a client renews all its leases on one stream. Responses are sent in
+    /// request order.
     /// </summary>
     public override async Task LeaseKeepAlive(
         IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
@@ -109,7 +109,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         }
     }
 
-    /// <summary>A lease that does not exist has no TTL in the answer, as in etcd.</summary>
+    /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
     private async Task<LeaseKeepAliveResponse> KeepAliveAsync(long id, Caller caller, CancellationToken cancellationToken)
     {
         // The leader renews a lease without checking permissions, so this node checks them first.

@@ -14,7 +14,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
     /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
     public const string ApiVersion = "3.5.13";
 
-    /// <summary>The version that all members support. Its last number is always zero.</summary>
+    /// <summary>The etcd version that all members support. Its patch number is always zero.</summary>
     public const string ClusterVersion = "3.5.0";
 
     private static readonly TimeSpan s_transferTimeout = TimeSpan.FromSeconds(5);

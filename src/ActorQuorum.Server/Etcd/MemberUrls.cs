@@ -12,7 +12,7 @@ internal static class MemberUrls
     private const string HttpPrefix = "http://";
     private const string HttpsPrefix = "https://";
 
-    /// <summary>Names and addresses that are not known yet stay empty, and clients then show the member as unstarted.</summary>
+    /// <summary>Leaves the name and URLs empty if they are not known yet. Clients show such a member as "unstarted".</summary>
     public static Member ToWire(MemberInfo member, bool isTls)
     {
         var wire = new Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };

@@ -13,8 +13,8 @@ internal static class SnapshotStream
     private const int ChunkBytes = 64 << 10;
 
     /// <summary>
-    /// A client that accepts no data for this long is disconnected, because its snapshot occupies disk space on the node. Kestrel's own
-    /// minimum rate does not apply to a client that closes its HTTP/2 window.
+    /// A client that accepts no data for this long is disconnected, because its snapshot occupies disk space on the node. Kestrel's
+    /// MinResponseDataRate does not catch a client that lets its HTTP/2 flow-control window drop to zero.
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 

@@ -32,8 +32,8 @@ internal static class GatewayJson
     }
 
     /// <summary>
-    /// The lenient parser accepts unknown fields from newer clients. It is only a fallback, because it also ignores misspelled enum
-    /// values.
+    /// Parses strictly, and falls back to the lenient parser if a newer client has sent an unknown field. The lenient parser is not
+    /// the default, because it also ignores misspelled enum values.
     /// </summary>
     private static IMessage Parse(string json, MessageDescriptor type)
     {

@@ -67,7 +67,7 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
     }
 
     /// <summary>
-    /// Converts a message to the service's own request type. Most services use the message itself, others read its bytes.
+    /// Converts a message to the service's request type. If the types differ, the message is encoded and passed to the marshaller.
     /// </summary>
     private static T Convert<T>(IMessage message, Marshaller<T> marshaller)
         where T : class =>

@@ -24,7 +24,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         await WriteAsync(line.GetBuffer().AsMemory(0, (int)line.Length));
     }
 
-    /// <summary>Writes an error as the last line. If it is the first line, it also determines the HTTP status.</summary>
+    /// <summary>Ends the stream with an error line. Also sets the HTTP status if nothing has been sent yet.</summary>
     public async Task WriteErrorAsync(Status error)
     {
         var httpStatus = HttpReply.ToHttpStatus(error.StatusCode);

@@ -64,7 +64,7 @@ internal static class GatewayRoutes
         ["auth/role/grant"] = "/etcdserverpb.Auth/RoleGrantPermission",
         ["auth/role/revoke"] = "/etcdserverpb.Auth/RoleRevokePermission",
 
-        // The web page. The prefix keeps it apart from etcd's paths.
+        // Used by the web page. The actorquorum/ prefix avoids conflicts with etcd's paths.
         ["actorquorum/overview"] = "/actorquorum.v1.Overview/Watch",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 

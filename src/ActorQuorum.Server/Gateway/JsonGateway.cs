@@ -16,10 +16,11 @@ internal sealed class JsonGateway(
     GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClientGuard clients,
     ServerInstruments instruments, TimeProvider time)
 {
-    // Base64 adds a third. The remaining margin is for field names, white space and unknown fields.
+    // How much larger a JSON body may be than the gRPC message limit. Base64 adds a third, and the rest allows for field names, white
+    // space and unknown fields.
     private const int JsonBytesPerByte = 2;
 
-    // gRPC has a similar limit for the messages of streams.
+    // The maximum size of one JSON document in a request stream. ServerServices sets similar limits for gRPC streams.
     private const int StreamDocumentBytes = 128 << 10;
 
     /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>

@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Grpc;
 /// <summary>Charges large responses to the memory budget until the client has read them.</summary>
 internal sealed class AnswerMemory(MemoryBudget budget)
 {
-    // A JSON response is in memory both as a message and as text, in a buffer that grows by doubling.
+    // A JSON response is charged four times its size, because it is held both as a message and as text in a doubling buffer.
     private const int JsonCopies = 4;
     private const int JsonLimitBytes = 64 << 20;
 

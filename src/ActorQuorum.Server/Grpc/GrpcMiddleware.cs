@@ -17,8 +17,8 @@ internal sealed class GrpcMiddleware(
     private const string StatusHeader = "grpc-status";
     private const string MessageHeader = "grpc-message";
 
-    // gRPC's message for an unhandled exception. The interceptor handles all service exceptions, so it means that the request could
-    // not be parsed.
+    // gRPC's message for an unhandled exception. The interceptor catches all exceptions from the services, so this message can only
+    // mean that the request could not be parsed.
     private const string UnhandledMessage = "Exception was thrown by handler.";
 
     public static bool IsGrpc(HttpRequest request) =>

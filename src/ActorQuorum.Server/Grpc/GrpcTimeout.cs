@@ -7,7 +7,7 @@ internal static class GrpcTimeout
 {
     private const int DigitsLimit = 8;
 
-    // A timer cannot wait longer, and no call takes that long.
+    // Longer timeouts are capped at this value, to stay within the range that .NET timers support.
     private static readonly TimeSpan s_max = TimeSpan.FromDays(40);
 
     public static bool TryParse(string text, out TimeSpan timeout)

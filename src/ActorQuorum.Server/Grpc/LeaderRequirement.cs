@@ -8,7 +8,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private const string Header = "hasleader";
     private const string GatewayHeader = "grpc-metadata-hasleader";
 
-    // A short election must not end a watch.
+    // A stream is cancelled only after this many consecutive checks find no leader, so that watches survive a normal election.
     private const int MaxChecksWithoutLeader = 3;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);

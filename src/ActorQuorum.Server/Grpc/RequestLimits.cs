@@ -17,7 +17,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     // A one-byte compression flag and a four-byte length.
     private const int FrameHeaderBytes = 5;
 
-    // gRPC's own text.
+    // The same error message as in Grpc.AspNetCore.
     private static readonly Status s_trailingData = new(StatusCode.Internal, "Additional data after the message received.");
 
     /// <summary>

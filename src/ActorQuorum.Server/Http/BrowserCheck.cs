@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Rejects cross-site requests from browsers. A page on another site is detected by its <c>Origin</c> header. If that site's name
-/// resolves to this node (DNS rebinding), it is detected by the <c>Host</c> header.
+/// Rejects cross-site requests from browsers. The <c>Origin</c> header reveals ordinary cross-site requests. The <c>Host</c> header
+/// reveals DNS rebinding, in which another site's name resolves to this node.
 /// </summary>
 internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
 {

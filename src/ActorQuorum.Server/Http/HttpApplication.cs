@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Passes Kestrel's requests to the API. It replaces ASP.NET Core's host, which would handle the signals of the whole process and trace
-/// each request.
+/// Passes Kestrel's requests to the API. ASP.NET Core's host is not used, because it would install process-wide signal handlers and
+/// trace every request.
 /// </summary>
 internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContext>
 {

@@ -7,8 +7,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Reads the complete body of a request. A declared length is checked before memory is allocated. Without one, the buffer grows as data
-/// arrives.
+/// Reads the complete body of a request. The Content-Length is checked before memory is allocated. If that header is missing, the
+/// buffer grows as data arrives.
 /// </summary>
 internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider time) : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             return error;
         }
 
-        // A small body needs no timeout, because its memory counts as part of the call itself.
+        // A small body needs no timeout, because it holds too little memory to starve other requests.
         using var timeout = declaredBytes <= SmallBytes ? null : new RequestBodyTimeout(time, cancellationToken);
         try
         {

@@ -67,7 +67,7 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
         }
     }
 
-    /// <summary>The HTTP status that etcd's gateway sends with a code.</summary>
+    /// <summary>Maps a gRPC status code to the HTTP status that etcd's gateway uses.</summary>
     public static int ToHttpStatus(StatusCode code) => code switch
     {
         StatusCode.OK => StatusCodes.Status200OK,

@@ -10,7 +10,7 @@ namespace ActorQuorum.Server.Http;
 /// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
 internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAddress? admin)
 {
-    // As in etcd, a node that takes longer to confirm its state is not healthy.
+    // As in etcd, a health check fails if its test read takes longer than this.
     private static readonly TimeSpan s_healthTimeout = TimeSpan.FromSeconds(1);
 
     public static IReadOnlyList<string> Paths { get; } = ["/health", "/livez", "/readyz", "/version", "/metrics"];

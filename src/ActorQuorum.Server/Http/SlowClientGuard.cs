@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>Writes large responses at the client's pace, and disconnects clients that stop reading, to free the memory.</summary>
+/// <summary>Writes large responses at the client's pace. A client that stops reading is disconnected to free its memory.</summary>
 internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 {
     /// <summary>How long a client may take to send or read one chunk.</summary>

@@ -9,13 +9,13 @@ internal static class ConnectionLimit
     private const string ProcessLimits = "/proc/self/limits";
     private const string OpenFiles = "Max open files";
 
-    // The runtime needs about a hundred files, and each log segment and peer needs one.
+    // The minimum number of file descriptors to reserve. The runtime needs about 100, and each log segment and peer needs one.
     private const int MinReserve = 256;
 
     /// <summary>Returns the effective limit, and logs a warning if it is below the configured limit.</summary>
     public static int Find(int configured, ILogger log)
     {
-        // Only Linux has this file. Windows has no such limit.
+        // Only Linux has /proc/self/limits. Windows does not limit open files in this way.
         if (!File.Exists(ProcessLimits) || ReadOpenFiles(File.ReadLines(ProcessLimits)) is not { } maxOpenFiles) return configured;
         var connections = Calculate(configured, maxOpenFiles);
         if (connections < configured)

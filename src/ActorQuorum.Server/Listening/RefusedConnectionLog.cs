@@ -13,7 +13,7 @@ internal sealed class RefusedConnectionLog(ILogger log, TimeProvider time)
     private readonly LogThrottle _throttle = new(time, s_period);
 
     /// <summary>
-    /// <paramref name="kind"/> is part of the throttling key, so it must not contain client input. <paramref name="reason"/> may.
+    /// <paramref name="kind"/> is part of the throttling key, so put client-supplied text only in <paramref name="reason"/>.
     /// </summary>
     public void Add(ConnectionContext connection, string kind, string reason)
     {

@@ -11,15 +11,16 @@ namespace ActorQuorum.Server.Listening;
 /// <see cref="Http1EndPoint"/>. With TLS, it performs the handshake and uses the negotiated protocol.
 /// </summary>
 /// <remarks>
-/// At the connection limit, a new connection replaces the oldest one that has not sent its first line. If there is none, the new
-/// connection is closed.
+/// At the connection limit, a new connection evicts the oldest of the <see cref="SilentConnections"/>. If no connection is silent,
+/// the new connection is closed.
 /// </remarks>
 internal sealed class SharedPort(
     IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnectionLog refusalLog, int maxConnections,
     TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
-    // The client and admin listeners each hold a slot while they wait. The third slot lets a new connection replace a silent one.
+    // Slots beyond maxConnections. The client and admin listeners each hold one while they wait to accept a connection. The third
+    // lets a new connection be accepted so that it can evict a silent one.
     private const int SpareSlots = 3;
 
     private static readonly TimeSpan s_outOfMemoryDelay = TimeSpan.FromMilliseconds(100);
@@ -127,7 +128,7 @@ internal sealed class SharedPort(
         }
     }
 
-    /// <summary>The slot is released only after the socket is closed, which can be later than the client's disconnect.</summary>
+    /// <summary>Closes the socket, and only then releases its slot. The socket can stay open after the client has disconnected.</summary>
     private async Task RefuseAsync(ConnectionContext connection)
     {
         try

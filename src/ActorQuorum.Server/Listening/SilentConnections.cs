@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>The connections that have not sent their first line, in the order of their arrival.</summary>
+/// <summary>The connections that have not yet sent enough data to determine their protocol, oldest first.</summary>
 internal sealed class SilentConnections
 {
     private readonly Lock _gate = new();
@@ -13,7 +13,7 @@ internal sealed class SilentConnections
         lock (_gate) return _connections.AddLast(connection);
     }
 
-    /// <summary>Removes a connection that has sent its first line or ended.</summary>
+    /// <summary>Removes a connection once its protocol is known or it has closed.</summary>
     public void Remove(LinkedListNode<ConnectionContext> connection)
     {
         lock (_gate)

@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Locks;
 /// <summary>One call to the Lock or Election service, made with the permissions of the calling user.</summary>
 internal sealed class CandidateCall(QuorumStore store)
 {
-    // Used if the request has no lease. As in etcd, this lease is never renewed.
+    // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
     private readonly CandidateQueue _queue = new(store);
@@ -24,8 +24,8 @@ internal sealed class CandidateCall(QuorumStore store)
         _queue.JoinAsync(name, Candidate.CreateKey(name, lease), lease, value, cancellationToken);
 
     /// <summary>
-    /// Waits until the client is first in the queue, and removes it on failure. Throws <paramref name="expired"/> if the lease
-    /// expires first.
+    /// Waits until the client is first in the queue. If the wait fails, the client's key is deleted. If its lease expires, the call
+    /// fails with the status <paramref name="expired"/>.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)

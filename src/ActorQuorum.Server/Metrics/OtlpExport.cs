@@ -21,7 +21,7 @@ internal sealed class OtlpExport : IDisposable
             .ConfigureResource(resource => resource.AddService("actorquorum", serviceInstanceId: node))
             .AddMeter(NodeInstruments.MeterName, ServerInstruments.MeterName)
 
-            // Several nodes in one process have meters with the same name. Each node sends only its own.
+            // Export only this node's meters. Other nodes in the same process have meters with the same names.
             .AddView(instrument => ReferenceEquals(instrument.Meter.Scope, scope) ? null : MetricStreamConfiguration.Drop)
             .AddOtlpExporter((exporter, reader) =>
             {

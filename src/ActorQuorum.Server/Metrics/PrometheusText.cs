@@ -5,8 +5,8 @@ using ActorQuorum.Metrics;
 namespace ActorQuorum.Server.Metrics;
 
 /// <summary>
-/// Writes metrics in Prometheus's text format, version 0.0.4. OpenTelemetry's exporter has only preview versions, and a released package
-/// cannot depend on one.
+/// Writes metrics in Prometheus's text format, version 0.0.4. OpenTelemetry's Prometheus exporter is not used, because it is still a
+/// prerelease, and a stable package cannot depend on a prerelease.
 /// </summary>
 internal static class PrometheusText
 {

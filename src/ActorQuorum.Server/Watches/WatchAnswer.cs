@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Watches;
 /// <summary>etcd's WatchResponse, with pre-encoded events.</summary>
 internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
 {
-    /// <summary>The id that means no watch, or all watches of the stream.</summary>
+    /// <summary>The watch id for responses that belong to no single watch: failed creations and stream-wide progress.</summary>
     public const long NoWatch = -1;
 
     public bool IsCreated { get; init; }
@@ -17,7 +17,7 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
     /// <summary>Whether the watch has ended, or could not start.</summary>
     public bool IsCanceled { get; init; }
 
-    /// <summary>The compacted revision, if the watch ended because of it.</summary>
+    /// <summary>The store's compacted revision, if the watch was cancelled because its events were compacted.</summary>
     public long CompactRevision { get; init; }
 
     /// <summary>Why the watch could not start.</summary>

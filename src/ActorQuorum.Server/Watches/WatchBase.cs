@@ -5,7 +5,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>A base class for etcd's Watch service. The generated base class would encode an event again for every watch.</summary>
+/// <summary>Replaces the generated base class of etcd's Watch service, which would encode each event once per watch.</summary>
 internal abstract class WatchBase
 {
     // A request has only one field today. The limit leaves room for newer clients.

@@ -32,8 +32,8 @@ internal sealed class WatchOutput : IDisposable
     }
 
     /// <summary>
-    /// JSON responses cannot be written in chunks, because they are converted as a whole. The JSON writer handles slow clients
-    /// itself.
+    /// Whether the stream uses the JSON gateway. If so, responses are not written in chunks, because each must be converted as a
+    /// whole. The gateway's writer handles slow clients itself.
     /// </summary>
     public bool IsJson { get; init; }
 
@@ -59,7 +59,7 @@ internal sealed class WatchOutput : IDisposable
         if (_unflushedBytes > MaxUnflushedBytes) await FlushAsync();
     }
 
-    /// <summary>The slow-client timeout applies to each flush, not to the whole response.</summary>
+    /// <summary>Flushes a large response in pieces, so that the slow-client timeout applies to each piece separately.</summary>
     private async ValueTask WriteInChunksAsync(WatchAnswer answer)
     {
         await _answers.WriteAsync(answer with { IsHeadOnly = true });

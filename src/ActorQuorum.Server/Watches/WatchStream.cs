@@ -20,7 +20,7 @@ internal sealed class WatchStream : IDisposable
     // Limits the size of a batch, because the whole batch is buffered before the sender waits for the client.
     private const int MaxBytes = 64 << 10;
 
-    // The measured memory of a watch, without its key.
+    // The measured memory overhead of one watch, excluding its key.
     private const int WatchBytes = 600;
     private static readonly byte[] s_lowestKey = [0];
 
@@ -119,7 +119,8 @@ internal sealed class WatchStream : IDisposable
         _watches.Add(watch.Id, watch);
         if (watch.WantsProgress) StartProgressTimer();
 
-        // A client that reconnects before the first event resumes from this revision, so it must not be past the start of the watch.
+        // The header's revision must not be later than the start of the watch, because a client that reconnects before the first
+        // event resumes from that revision.
         var revision = request.StartRevision == 0 ? watch.Changes.Next - 1 : _hub.Source.History.Revision;
         await _output.SendAsync(new(Header(revision), watch.Id) { IsCreated = true });
         _work.Writer.TryWrite(watch.Read);
@@ -162,7 +163,7 @@ internal sealed class WatchStream : IDisposable
         _options.WatchMemory.Return(watch.SizeBytes);
     }
 
-    /// <summary>Sends the next events of a watch. Other watches get their turn before it continues.</summary>
+    /// <summary>Sends one batch of events. A watch with more events is queued again, so that it cannot starve other watches.</summary>
     private async ValueTask ReadAsync(StreamWatch watch)
     {
         if (watch.IsClosed) return;
@@ -230,7 +231,7 @@ internal sealed class WatchStream : IDisposable
     private static KeyVersion? GetPrevious(StreamWatch watch, KeyVersion change) =>
         watch.WantsPrevious ? watch.Changes.GetPrevious(change) : null;
 
-    /// <summary>Starts progress notifications when the first watch wants them.</summary>
+    /// <summary>Starts the timer for progress notifications, unless it is already running.</summary>
     private void StartProgressTimer()
     {
         if (_notifiesProgress) return;

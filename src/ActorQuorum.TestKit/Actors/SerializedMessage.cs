@@ -4,7 +4,7 @@ using Akka.Serialization;
 
 namespace ActorQuorum.TestKit.Actors;
 
-/// <summary>A message in transit between two systems. <c>Selection</c> is null unless it was sent to an actor selection.</summary>
+/// <summary>A message in transit between two systems. <c>Selection</c> is set only for messages sent to an actor selection.</summary>
 internal sealed record SerializedMessage(byte[] Bytes, int SerializerId, string Manifest, ActorSelectionMessage? Selection)
 {
     private static ExtendedActorSystem System => (ExtendedActorSystem)SimulatedProcess.Current.System;

@@ -6,8 +6,8 @@ using Akka.Serialization;
 namespace ActorQuorum.TestKit.Actors;
 
 /// <summary>
-/// Akka's local actor provider, except that paths of other simulated systems use the simulated network. Akka creates it from the
-/// configuration.
+/// Wraps Akka's local actor provider and routes paths of other systems through the simulated network. Akka instantiates this class
+/// from the configuration.
 /// </summary>
 internal sealed class SystemRefProvider(string name, Settings settings, EventStream events) : IActorRefProvider
 {

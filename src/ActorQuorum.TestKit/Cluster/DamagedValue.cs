@@ -30,7 +30,7 @@ internal static class DamagedValue
     }
 
     /// <summary>
-    /// Restores the value of <see cref="Key"/>. This is needed because the damage also ends up in a node's snapshots.
+    /// Undoes a bit flip in the value of <see cref="Key"/>, so that a damaged node's snapshot can be compared with the log.
     /// </summary>
     public static void Repair(KeyValueStore store)
     {

@@ -31,7 +31,7 @@ public sealed partial class SimulatedCluster
         Coverage.FlippedBits++;
     }
 
-    /// <summary>Restarts a node with an empty disk, because its state is damaged. <see cref="QuorumNode"/> does the same.</summary>
+    /// <summary>Restarts a node with an empty disk after it has detected corrupted state, as <see cref="QuorumNode"/> does.</summary>
     private void Repair(SimulatedNode node)
     {
         var actors = node.Actors;

@@ -25,8 +25,8 @@ public sealed partial class SimulatedCluster
         Ask(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Revoke(id), timeoutSeconds);
 
     /// <summary>
-    /// Sends a request to renew a lease. The response's revision is not checked for freshness, so a stale response shows up as a
-    /// lease that expires too early.
+    /// Sends a request to renew a lease. The simulator does not check the revision of the response. It detects a stale response
+    /// only if the lease then expires too early.
     /// </summary>
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease.</param>

@@ -32,7 +32,7 @@ public sealed partial class SimulatedCluster
         return node;
     }
 
-    /// <summary>Starts a node with an empty disk after it was added to the cluster.</summary>
+    /// <summary>Starts a newly added member with an empty disk.</summary>
     /// <param name="node">The node.</param>
     public void Join(SimulatedNode node)
     {
@@ -113,7 +113,9 @@ public sealed partial class SimulatedCluster
         }
     }
 
-    /// <summary>Makes the node join the cluster at its next start, instead of founding one. It is given all nodes as peers.</summary>
+    /// <summary>
+    /// Configures the node to join the cluster at its next start instead of founding a new one. All nodes are listed as its peers.
+    /// </summary>
     internal void PrepareToJoin(SimulatedNode node) =>
         node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);
 

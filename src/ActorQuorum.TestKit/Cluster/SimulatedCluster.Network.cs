@@ -50,7 +50,7 @@ public sealed partial class SimulatedCluster
     /// <param name="rule">The rule; null for none.</param>
     public void Delay(Func<MessageInTransit, TimeSpan>? rule) => Network.Delay = rule;
 
-    /// <summary>Removes all cuts and rules from the network.</summary>
+    /// <summary>Restores all links and removes all drop, duplicate and delay rules.</summary>
     public void Heal()
     {
         TraceFault($"heal");

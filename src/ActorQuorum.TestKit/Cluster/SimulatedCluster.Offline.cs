@@ -31,9 +31,11 @@ public sealed partial class SimulatedCluster
         return soloNode;
     }
 
-    /// <summary>Clears a stopped node's log, term and vote and gives it a new incarnation, as the <c>reset</c> command does.</summary>
+    /// <summary>
+    /// Clears a stopped node's log, term and vote and gives its data directory a new identity, as the <c>reset</c> command does.
+    /// </summary>
     /// <param name="node">The node. A solo node returns to its old cluster.</param>
-    /// <returns>The node of this cluster. It is not started yet.</returns>
+    /// <returns>The reset node as a member of this cluster. It has not been started yet.</returns>
     public SimulatedNode Reset(SimulatedNode node)
     {
         RequireStopped(node);

@@ -17,7 +17,7 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 public sealed partial class SimulatedCluster
 {
-    /// <summary>One in this many runs passes all messages through the wire codec.</summary>
+    /// <summary>On average, one seed in this many passes all messages through the wire codec.</summary>
     private const int SeedsPerEncoding = 8;
 
     private readonly Simulation _simulation;
@@ -68,7 +68,7 @@ public sealed partial class SimulatedCluster
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now => _simulation.Now;
 
-    /// <summary>The number of turns and events so far.</summary>
+    /// <summary>The number of simulation steps so far. Each step runs one actor's mailbox or one scheduled event.</summary>
     public long Steps => _simulation.Steps;
 
     /// <summary>A hash of all events so far. The same seed and the same calls give the same hash on every machine.</summary>
@@ -131,7 +131,7 @@ public sealed partial class SimulatedCluster
 
     /// <summary>Runs until all running nodes have applied the leader's whole log.</summary>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
-    /// <exception cref="TimeoutException">Some nodes had not applied it in time.</exception>
+    /// <exception cref="TimeoutException">Some nodes did not catch up in time.</exception>
     public void RunUntilConverged(double withinSeconds = 10) =>
         RunUntil(
             () => Leader is { } leader && Members.All(node => node.AppliedIndex == leader.Core.Log.LastIndex),

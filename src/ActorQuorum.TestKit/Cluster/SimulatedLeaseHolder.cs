@@ -4,7 +4,7 @@ using ActorQuorum.KeyValues.Leases;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// A client that attaches a key to a lease and keeps renewing it. Occasionally it abandons or revokes the lease and starts over.
+/// A client that attaches a key to a lease and keeps the lease alive. Occasionally it abandons or revokes the lease and starts over.
 /// The key must exist for as long as the client can rely on the lease, and must be deleted with the lease.
 /// </summary>
 internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)

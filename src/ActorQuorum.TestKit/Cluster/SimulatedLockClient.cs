@@ -55,7 +55,7 @@ internal sealed class SimulatedLockClient(SimulatedCluster cluster, SplitMix64 r
         }
         else if (joined.Result is null)
         {
-            Join(); // Without an answer, it is unknown whether the key exists.
+            Join(); // The outcome is unknown, so retry.
         }
         else
         {

@@ -100,7 +100,9 @@ public sealed partial class SimulatedNode
     /// <summary>The latency of the node's disk.</summary>
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
 
-    /// <summary>The maximum random delay before each actor turn, which simulates a busy machine; zero by default.</summary>
+    /// <summary>
+    /// The maximum random delay before an actor handles its messages; zero by default. Use it to simulate a busy machine.
+    /// </summary>
     public TimeSpan MaxTurnDelay { get; set; }
 
     /// <summary>The drift of the node's clock in parts per million; negative if the clock is slow.</summary>
@@ -119,12 +121,12 @@ public sealed partial class SimulatedNode
 
     internal Action<SimulatedNode>? RepairRequested { get; init; }
 
-    /// <summary>Whether the node is out of service, so that it is not restarted when all faults end.</summary>
+    /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
     internal bool IsOutOfService { get; set; }
 
     internal int Number { get; }
 
-    /// <summary>The incarnation of the data directory; zero before the first start.</summary>
+    /// <summary>The unique id of the node's data directory; zero before the first start.</summary>
     internal ulong Incarnation => _storage?.Incarnation ?? 0;
 
     internal ClusterIdentity Identity { get; private set; }
@@ -226,7 +228,9 @@ public sealed partial class SimulatedNode
         _era = 0;
     }
 
-    /// <summary>Makes the node join the cluster of <paramref name="members"/> at its next start, instead of founding one.</summary>
+    /// <summary>
+    /// Configures the node to join the cluster of <paramref name="members"/> at its next start instead of founding a new one.
+    /// </summary>
     internal void JoinAs(ulong clusterId, IReadOnlyList<MemberInfo> members)
     {
         _options = _options with { Join = new(clusterId, Id, members) };
@@ -278,6 +282,6 @@ public sealed partial class SimulatedNode
         Contact = new(Name, Name, 1, 0),
     };
 
-    /// <summary>Returns a new incarnation, which increases with virtual time just as it does with real time in production.</summary>
+    /// <summary>Returns a new data directory id. As in production, later ids are higher.</summary>
     private ulong NewIncarnation() => ((ulong)_simulation.Now.Ticks << 10) | (_simulation.Random.Next() & 1023) | 1;
 }

@@ -119,7 +119,7 @@ internal sealed class SimulatedWatcher
         _cluster.Coverage.Watched++;
     }
 
-    /// <summary>Acts like a client that reads all keys again, and then watches from the revision of that read.</summary>
+    /// <summary>Recovers from a compaction by skipping the lost changes and watching again from the compacted revision.</summary>
     private void Restart(Watch watch)
     {
         if (watch.Next >= watch.CompactedRevision)

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Disk;
 
-/// <summary>The bytes of one file, as they are read now and as they would be after a power failure.</summary>
+/// <summary>The contents of one file, in two versions: what a read returns now, and what would survive a power failure.</summary>
 internal sealed class DiskContent
 {
     private const int SectorBytes = 512;
@@ -9,7 +9,7 @@ internal sealed class DiskContent
     private byte[] _durable = [];
     private int _durableLength;
 
-    /// <summary>The start of the bytes that no flush has tried to write.</summary>
+    /// <summary>The offset of the first byte appended since the last flush attempt.</summary>
     private int _dirtyFrom;
 
     private int _preparedEnd;

@@ -24,7 +24,9 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
     /// <summary>The terms of the durable entries after <see cref="BaseIndex"/>.</summary>
     public IReadOnlyList<long> Terms => _terms;
 
-    /// <summary>The length of the log prefix that an on-disk mark declares durable. Only marks written by this process count.</summary>
+    /// <summary>
+    /// The number of log bytes that a sync mark on disk declares durable. Marks written before the last restart are ignored.
+    /// </summary>
     public long MarkedBytes { get; private set; }
 
     public (long Start, long End) LastBatch { get; private set; }
@@ -35,14 +37,18 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
     public long SizeBytes => inner.SizeBytes;
 
     /// <summary>
-    /// The last index that must exist after a crash. A truncation that was written but not flushed may have reached the disk.
+    /// The last index that is guaranteed to survive a crash. It can be lower than <see cref="LastIndex"/>, because an unflushed
+    /// truncation may already have reached the disk.
     /// </summary>
     public long GuaranteedIndex =>
         _written.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)
             .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
             .Append(LastIndex).Min();
 
-    /// <summary>Whether an entry with this term is durable at this index. Entries before the base are in a snapshot.</summary>
+    /// <summary>
+    /// Whether an entry with this index and term is durable. Always true for entries before <see cref="BaseIndex"/>, because a
+    /// snapshot covers them.
+    /// </summary>
     public bool Contains(long index, long term) =>
         index < _base.Index || (index <= LastIndex && (index == _base.Index ? _base.Term : _terms[(int)(index - _base.Index - 1)]) == term);
 

@@ -27,7 +27,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long UsedBytes => _names.Values.Sum(content => (long)content.Length);
 
-    /// <summary>Makes the next flush of a file fail. Its data is lost, although it can still be read.</summary>
+    /// <summary>Makes the next file flush fail. The unflushed data stays readable, but never becomes durable.</summary>
     public void FailNextFlush() => _failNextFlush = true;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>

@@ -68,14 +68,14 @@ internal sealed partial class FaultActions
             var earlierBytes = recordedLog.SizeBytes - length;
             if (IsIdle(node))
             {
-                // Even the last batch has a mark.
+                // In an idle log, a sync mark also covers the last batch, so corrupt that batch.
                 var start = Math.Max(recordedLog.LastBatch.Start - earlierBytes, 0);
                 offset = start + offset % (recordedLog.LastBatch.End - earlierBytes - start);
             }
             else if (offset + earlierBytes >= recordedLog.MarkedBytes)
             {
-                // After the last mark, corruption looks like an incomplete write (docs/storage.md). With a large batch, most of
-                // the log can lie after that mark.
+                // Skip the fault, because corruption after the last sync mark is indistinguishable from an incomplete write
+                // (docs/storage.md). Even a low offset can be past that mark if the last batch is large.
                 return;
             }
         }
@@ -98,10 +98,13 @@ internal sealed partial class FaultActions
         throw new GuaranteeViolationException("DamageIsRefused", $"{node.Name} started although a durable bit of its log was flipped");
     }
 
-    /// <summary>Corrupts a value. No client uses the key, because readers would see the wrong value until it is detected.</summary>
+    /// <summary>
+    /// Corrupts a value in memory. The key is one that no client reads, because reads return the wrong value until the corruption
+    /// is detected.
+    /// </summary>
     private void FlipBit(SimulatedNode node)
     {
-        // Snapshots can spread the damage. With an even number of members, a tie would leave no way to tell which state is correct.
+        // Require an odd number of members. Snapshots can spread the damage, and a tie would not show which state is correct.
         if (!MayLoseDisk(node) || cluster.Members.Count % 2 == 0) return;
         if (node.Read(DamagedValue.Key) is not null)
         {
@@ -113,7 +116,7 @@ internal sealed partial class FaultActions
         after(RetryPause, () => FlipBit(node));
     }
 
-    /// <summary>Whether the node has had enough time to mark its last batch.</summary>
+    /// <summary>Whether the node has had enough time to write a sync mark after its last batch.</summary>
     private bool IsIdle(SimulatedNode node) =>
         node.RecordedLog!.LastBatchFlush is { } last && cluster.Now - last >= IdleTime
         && cluster.Now - _delayedUntil.GetValueOrDefault(node.Number) >= IdleTime;

@@ -23,7 +23,8 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Splits the network so that one side has a majority of one configuration, and as few voters of the other as possible.
+    /// Partitions the network during joint consensus. One side gets a majority of either the old or the new configuration, and as
+    /// few voters of the other configuration as possible.
     /// </summary>
     private void Interrupt(TimeSpan duration)
     {

@@ -152,7 +152,10 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    /// <summary>Splits the network. Half of the time the node's side has no majority, so that a leader loses its followers.</summary>
+    /// <summary>
+    /// Partitions the network. Half of the time the node is placed in the minority, so that it loses its quorum if it is the
+    /// leader.
+    /// </summary>
     private void Split(SimulatedNode node, TimeSpan duration)
     {
         var isMinority = random.Below(2) == 0;

@@ -11,7 +11,7 @@ internal enum FaultKind
     /// <summary>The network is split in two.</summary>
     Partition,
 
-    /// <summary>One direction between two nodes is cut.</summary>
+    /// <summary>Messages from one node to another are dropped. The opposite direction still works.</summary>
     OneWayCut,
 
     /// <summary>Some messages are lost.</summary>
@@ -20,7 +20,7 @@ internal enum FaultKind
     /// <summary>Some Raft messages arrive a second time, up to a second later.</summary>
     Duplication,
 
-    /// <summary>Messages take up to one second.</summary>
+    /// <summary>Messages are delayed by up to one second.</summary>
     Delay,
 
     /// <summary>A process is paused for up to two seconds.</summary>
@@ -58,21 +58,21 @@ internal enum FaultKind
     /// </summary>
     CleanStop,
 
-    /// <summary>Some Raft messages arrive after others that were sent up to a second later.</summary>
+    /// <summary>Some Raft messages are delayed by up to a second and arrive out of order.</summary>
     Reordering,
 
     /// <summary>The data directory of a stopped node is reset. The same restrictions apply as for <see cref="Wipe"/>.</summary>
     Reset,
 
     /// <summary>
-    /// A stopped node becomes a single-node cluster with its own clients and crashes. Later it is reset and rejoins. The same
-    /// restrictions apply as for <see cref="Wipe"/>.
+    /// A stopped node becomes a single-node cluster, which serves its own clients and crashes at random times. Later the node is
+    /// reset and rejoins. The same restrictions apply as for <see cref="Wipe"/>.
     /// </summary>
     Solo,
 
     /// <summary>
-    /// During a joint configuration, the network is split so that one side has a majority of only one configuration. Half of the
-    /// time the leader also crashes.
+    /// During joint consensus, the network is partitioned so that one side has a majority of either the old or the new voters. Half
+    /// of the time the leader also crashes.
     /// </summary>
     InterruptedChange,
 

@@ -115,7 +115,9 @@ internal sealed class MemberChanges
         return nonMembers;
     }
 
-    /// <summary>Starts a new node after a random time, or never. A node that ran before has its old disk or an empty one.</summary>
+    /// <summary>
+    /// Usually starts an added node after a random delay, but sometimes leaves it stopped. A former member may keep its old disk.
+    /// </summary>
     private void MaybeStartLater(SimulatedNode node)
     {
         if (_random.Below(6) == 0) return;

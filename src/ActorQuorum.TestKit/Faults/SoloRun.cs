@@ -37,7 +37,7 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     }
 
     /// <summary>Checks the clients' history and resets the solo node.</summary>
-    /// <returns>The node of the old cluster. It is not started yet.</returns>
+    /// <returns>The reset node as a member of its original cluster. It has not been started yet.</returns>
     public SimulatedNode Rejoin()
     {
         _isFinished = true;

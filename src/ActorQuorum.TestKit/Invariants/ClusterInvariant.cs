@@ -14,15 +14,13 @@ internal abstract class ClusterInvariant
     {
     }
 
-    /// <summary>
-    /// Called after a core has handled an input. Only the per-step invariants of <see cref="InvariantSet"/> are called.
-    /// </summary>
+    /// <summary>Called after a core has handled an input, if <see cref="InvariantSet"/> lists this invariant as per-step.</summary>
     public virtual void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
     }
 
     /// <summary>
-    /// Called after a core has finished a turn. Only the per-step invariants of <see cref="InvariantSet"/> are called.
+    /// Called after a core has finished a batch of inputs, if <see cref="InvariantSet"/> lists this invariant as per-step.
     /// </summary>
     public virtual void TurnEnded(SimulatedNode node, Effects effects)
     {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Counts what happened in a run. A simulation that never truncates a log proves little about truncation.</summary>
+/// <summary>Counts the events in a run, so that tests can verify that cases such as log truncation were actually exercised.</summary>
 internal sealed record CoverageCounts
 {
     /// <summary>How often a node became leader.</summary>
@@ -12,10 +12,10 @@ internal sealed record CoverageCounts
 
     public long Truncations { get; set; }
 
-    /// <summary>The number of committed entries, counted on each node.</summary>
+    /// <summary>The number of committed entries, summed over all nodes.</summary>
     public long Commits { get; set; }
 
-    /// <summary>The number of crashes before a batch was flushed.</summary>
+    /// <summary>The number of times that a node crashed with unflushed entries.</summary>
     public long CrashesMidWrite { get; set; }
 
     public long Faults { get; set; }
@@ -57,7 +57,7 @@ internal sealed record CoverageCounts
     /// <summary>The number of configurations that a leader appended.</summary>
     public long Changes { get; set; }
 
-    /// <summary>The number of committed changes of the voters. Each one used a joint configuration.</summary>
+    /// <summary>The number of committed joint configurations, one for each change to the set of voters.</summary>
     public long JointChanges { get; set; }
 
     /// <summary>The number of nodes that joined with an empty disk.</summary>

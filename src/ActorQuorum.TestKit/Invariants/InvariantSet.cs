@@ -18,9 +18,7 @@ internal sealed class InvariantSet
     private readonly Simulation _simulation;
     private readonly List<ClusterInvariant> _all;
 
-    /// <summary>
-    /// The per-step invariants, which see every input and turn of a core. The list is short because they run so often.
-    /// </summary>
+    /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
     private readonly List<ClusterInvariant> _perStep =
         [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes()];
     private readonly SortedDictionary<int, CoreView> _lastViews = [];

@@ -6,7 +6,10 @@ namespace ActorQuorum.TestKit.Invariants;
 /// <summary>Computes majorities independently of the core, so that a bug in the core cannot mask itself.</summary>
 internal static class Majority
 {
-    /// <summary>Whether the members that match <paramref name="predicate"/> are a majority of each configuration in effect.</summary>
+    /// <summary>
+    /// Whether the members that match <paramref name="predicate"/> are a majority of the voters. Joint consensus requires a
+    /// majority of both the old and the new voters.
+    /// </summary>
     public static bool IsReached(Membership membership, Func<MemberId, bool> predicate)
     {
         var incoming = membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToImmutableArray();

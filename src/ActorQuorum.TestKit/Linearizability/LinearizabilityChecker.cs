@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Linearizability.Searching;
 
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>Checks whether a concurrent history could come from a sequential object (Herlihy and Wing 1990).</summary>
+/// <summary>Checks whether a concurrent history is linearizable (Herlihy and Wing 1990).</summary>
 public static class LinearizabilityChecker
 {
     /// <summary>The default step limit. A search of this size takes a few seconds and at most a few hundred megabytes.</summary>
@@ -16,7 +16,7 @@ public static class LinearizabilityChecker
     /// <typeparam name="TState">The type of states.</typeparam>
     /// <typeparam name="TInput">The type of requests.</typeparam>
     /// <typeparam name="TOutput">The type of answers.</typeparam>
-    /// <param name="model">The sequential object.</param>
+    /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations of the clients, in any order.</param>
     /// <param name="maxSteps">The maximum number of model steps in each search.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
@@ -37,7 +37,7 @@ public static class LinearizabilityChecker
         (object? Key, ShortestPrefix<TState, TInput, TOutput> Prefix)? earliestFailure = null;
         foreach (var (key, part) in Timeline<TInput, TOutput>.Of(history).Split(model.KeyOf))
         {
-            // After a key has failed, another key matters only if it fails earlier.
+            // Only the earliest violation is reported, so once one is found, check the remaining keys only up to that point.
             var timeline = earliestFailure is { } known ? part.UpTo(known.Prefix.LastReturn) : part;
             var result = new Search<TState, TInput, TOutput>(model, timeline, maxSteps).Run(cancellationToken);
             steps += result.Steps;

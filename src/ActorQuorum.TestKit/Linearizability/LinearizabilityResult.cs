@@ -20,7 +20,7 @@ public sealed class LinearizabilityResult
     /// <summary>The number of model steps that the check took.</summary>
     public long Steps { get; }
 
-    /// <summary>The reason if the history is not linearizable, otherwise null.</summary>
+    /// <summary>The counterexample if the history is not linearizable; otherwise null.</summary>
     public Counterexample? Counterexample { get; }
 
     /// <summary>Returns the verdict as text, with the shortest failing prefix if the history is not linearizable.</summary>

@@ -27,7 +27,7 @@ public abstract class Model<TState, TInput, TOutput>
     public abstract (bool IsLegal, TState Next) Step(TState state, TInput input, Outcome<TOutput> outcome);
 
     /// <summary>
-    /// Returns whether an operation with this outcome never changes the state. This speeds up the search, which places read-only
+    /// Returns whether an operation with this outcome never changes the state. This speeds up the search, which linearizes read-only
     /// operations as soon as they are legal. Returning false is always safe. Never return true if the state can change.
     /// </summary>
     /// <param name="input">The request.</param>
@@ -35,8 +35,8 @@ public abstract class Model<TState, TInput, TOutput>
     public virtual bool IsReadOnly(TInput input, Outcome<TOutput> outcome) => false;
 
     /// <summary>
-    /// Returns the key of the independent part that the operation uses (Horn and Kroening 2015, P-compositionality). Each part begins with
-    /// <see cref="Initial"/> and is checked separately. Null if there is only one part.
+    /// Returns the key by which the history is partitioned, or null to check the history as a whole. Each partition starts from
+    /// <see cref="Initial"/> and is checked separately (P-compositionality, Horn and Kroening 2015).
     /// </summary>
     /// <param name="input">The request.</param>
     public virtual object? KeyOf(TInput input) => null;

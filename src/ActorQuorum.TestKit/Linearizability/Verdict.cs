@@ -3,12 +3,12 @@ namespace ActorQuorum.TestKit.Linearizability;
 /// <summary>The result of a check.</summary>
 public enum Verdict
 {
-    /// <summary>An order of the operations explains every answer.</summary>
+    /// <summary>The history is linearizable: some sequential order of the operations produces the observed answers.</summary>
     Linearizable,
 
-    /// <summary>No order explains all answers.</summary>
+    /// <summary>The history is not linearizable.</summary>
     NotLinearizable,
 
-    /// <summary>The search reached its limit without a result.</summary>
+    /// <summary>The search reached its step limit without a result.</summary>
     GivenUp,
 }

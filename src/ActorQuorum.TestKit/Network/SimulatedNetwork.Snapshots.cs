@@ -7,7 +7,9 @@ namespace ActorQuorum.TestKit.Network;
 /// <content>Snapshot transfers, whose chunks can be lost, damaged or misread.</content>
 internal sealed partial class SimulatedNetwork
 {
-    /// <summary>The bandwidth of a 100 Mbit/s link. Other messages are small and take no time.</summary>
+    /// <summary>
+    /// The bandwidth for snapshot chunks: 100 Mbit/s. All other messages are small, so their transmission time is ignored.
+    /// </summary>
     private const double BytesPerMillisecond = 12_500;
 
     /// <summary>How often each link has lost its connection.</summary>

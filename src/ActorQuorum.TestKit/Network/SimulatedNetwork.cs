@@ -5,14 +5,16 @@ using ActorQuorum.TestKit.Recording;
 
 namespace ActorQuorum.TestKit.Network;
 
-/// <summary>Sends messages between simulated nodes, with random latencies. Each link keeps their order unless there is a fault.</summary>
+/// <summary>
+/// Delivers messages between simulated nodes with random latencies. Links preserve message order unless a fault is injected.
+/// </summary>
 internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts coverage)
 {
     private static readonly TimeSpan MaxReorderDelay = TimeSpan.FromSeconds(1);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
     private readonly Links<MemberId> _links = new(simulation);
 
-    /// <summary>Whether messages are encoded and decoded as in production. This takes time, so only some seeds do it.</summary>
+    /// <summary>Whether messages are encoded and decoded as in production. Encoding is slow, so only some seeds use it.</summary>
     public bool EncodesMessages { get; set; }
 
     public TimeSpan MinLatency => _links.MinLatency;
@@ -46,7 +48,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
 
-    /// <summary>Closes the connections between two nodes. Both notice it, and messages between them are lost.</summary>
+    /// <summary>Closes the connections between two nodes. Both are notified, and messages between them are lost.</summary>
     public void Disconnect(MemberId member, MemberId other)
     {
         if (_endpoints.TryGetValue(member, out var left) && _endpoints.TryGetValue(other, out var right) && !right.Admits(left)) return;
@@ -71,7 +73,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         Recorder?.Cut(from, to);
     }
 
-    /// <summary>Removes all cuts and delays.</summary>
+    /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
     {
         _links.Heal();
@@ -80,7 +82,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         (Drop, Duplicate, Delay) = (null, null, null);
     }
 
-    /// <summary>Sends a message. The result only says whether it was accepted for sending.</summary>
+    /// <summary>Sends a message. Returns true if the network accepted the message, even if it is then lost.</summary>
     public bool Send(MemberId from, MemberId to, PeerMessage message)
     {
         if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
@@ -97,7 +99,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
         var delay = Delay?.Invoke(inTransit) ?? TimeSpan.Zero;
 
-        // Raft tolerates messages that arrive twice or late. Forwarded requests do not, but TCP never duplicates them.
+        // Only Raft messages are duplicated or reordered. Forwarded requests rely on TCP to deliver them at most once.
         var isRaftMessage = message is Consensus;
         if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);

@@ -4,7 +4,8 @@ using Akka.Dispatch;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>
-/// Gives the dispatchers of a <see cref="SimulatedProcess"/> an executor without threads. Akka creates it from the configuration.
+/// Gives the dispatchers of a <see cref="SimulatedProcess"/> an executor that runs on the simulation's thread. Akka instantiates
+/// this class from the configuration.
 /// </summary>
 internal sealed class SimulatedExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)

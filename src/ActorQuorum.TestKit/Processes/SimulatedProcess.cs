@@ -29,8 +29,8 @@ internal sealed class SimulatedProcess
     private static readonly BootstrapSetup Settings = CreateSetup(ConfigurationFactory.Empty, ConfigurationFactory.Empty);
 
     /// <summary>
-    /// The process that is running on this thread, or whose system is being created. Akka creates executors and schedulers by name, so they
-    /// find their process here.
+    /// The process that is running or starting on this thread. Akka creates executors and schedulers through reflection, so they
+    /// read their process from this field instead of a constructor argument.
     /// </summary>
     [ThreadStatic]
     private static SimulatedProcess? s_current;
@@ -48,7 +48,8 @@ internal sealed class SimulatedProcess
         (_simulation, _node, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
         clock.Process = this;
 
-        // Akka finds types by name. A test may have loaded this assembly a second time in its own load context.
+        // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the
+        // assembly.
         using var reflectionScope = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
         var previous = s_current;
         s_current = this;

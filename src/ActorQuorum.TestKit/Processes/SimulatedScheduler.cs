@@ -5,7 +5,7 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Schedules messages and actions in virtual time. Akka creates it from the configuration.</summary>
+/// <summary>Schedules messages and actions in virtual time. Akka instantiates this class from the configuration.</summary>
 internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log)
     : SchedulerBase(settings, log), IDateTimeOffsetNowTimeProvider
 {

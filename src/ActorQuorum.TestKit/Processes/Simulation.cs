@@ -22,7 +22,7 @@ internal sealed class Simulation(ulong seed)
 
     public SimulationTrace Trace { get; } = new();
 
-    /// <summary>The number of turns and events so far.</summary>
+    /// <summary>The number of mailbox runs and scheduled events so far.</summary>
     public long Steps { get; private set; }
 
     /// <summary>

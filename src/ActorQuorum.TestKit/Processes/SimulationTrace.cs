@@ -39,7 +39,10 @@ internal sealed class SimulationTrace
 
     public TextWriter? Writer { get; set; }
 
-    /// <summary>The last recorded lines. Faults and clients are always recorded, and other events only with a writer.</summary>
+    /// <summary>
+    /// The most recent lines. Fault and client events are always included. Other events are included only if <see cref="Writer"/>
+    /// is set.
+    /// </summary>
     public IReadOnlyCollection<string> Latest => _latest;
 
     public void Add(TimeSpan now, TraceKind kind, long a, long b = 0, long c = 0, long d = 0, long e = 0)

@@ -35,7 +35,7 @@ internal sealed record RecordedMessage(string Kind, long? Term = null)
         var plain = new RecordedMessage(message.GetType().Name, message.Term);
         return message switch
         {
-            // A pre-vote is about the next term.
+            // Show a pre-vote with the term that the candidate would campaign in.
             RequestVote request => plain with
             {
                 Term = request.IsPreVote ? request.Term + 1 : request.Term,

@@ -20,10 +20,10 @@ internal sealed record RecordedNode(string Name, long Term, string? Vote, long S
     /// <summary>The time at which the current pause ends, in microseconds, or null.</summary>
     public long? PausedUntil { get; init; }
 
-    /// <summary>The voters in its configuration; null if the node is not running.</summary>
+    /// <summary>The voters in the node's configuration; null if the node is not running.</summary>
     public IEnumerable<string?>? Voters { get; init; }
 
-    /// <summary>Returns the current state. A stopped node has only what is on its disk.</summary>
+    /// <summary>Captures a node's current state. For a stopped node, only the state on disk is captured.</summary>
     public static RecordedNode Of(SimulatedNode node, Func<MemberId, string?> getName)
     {
         if (!node.IsRunning || !node.HasProcess)

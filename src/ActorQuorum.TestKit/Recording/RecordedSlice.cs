@@ -29,7 +29,6 @@ internal sealed class RecordedSlice
 
     public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
 
-    /// <summary>Adds an event, unless the slice is full.</summary>
     public void Add(object recordedEvent)
     {
         if (IsFull) return;

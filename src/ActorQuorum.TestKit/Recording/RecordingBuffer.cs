@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Recording;
 
 /// <summary>
-/// Holds the slices of a recording in bounded memory. If the window has no start time, it keeps both the first and the last
-/// slices, because which of them are shown depends on whether the run fails.
+/// Holds the slices of a recording in bounded memory. If the window has no start time, the buffer keeps both ends of the run. The
+/// first slices are shown if the run succeeds, and the last slices if it fails.
 /// </summary>
 internal sealed class RecordingBuffer(RecordingWindow window, Func<object> captureState)
 {

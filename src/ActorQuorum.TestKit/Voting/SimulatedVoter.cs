@@ -135,7 +135,10 @@ internal sealed class SimulatedVoter
             + $"[{string.Join(' ', Core.Roster.Members.Select(entry => entry.Member.Name))}], "
             + $"others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
-    /// <summary>Creates an environment that also checks the invariants between turns, because one step can run several turns.</summary>
+    /// <summary>
+    /// Creates an environment that also checks the invariants before each batch of messages, because one step can handle several
+    /// batches.
+    /// </summary>
     private ActorEnvironment CreateEnvironment(SimulatedProcess process)
     {
         var environment = process.CreateEnvironment(TurnMessages, () => DiskLatency);

@@ -93,7 +93,7 @@ internal sealed class VotingCluster
         return IsAgreed();
     }
 
-    /// <summary>Whether one node acts as master, and all running nodes follow it and are in its roster.</summary>
+    /// <summary>Whether exactly one node acts as master, and all running nodes follow that master and are in its member list.</summary>
     public bool IsAgreed()
     {
         if (Masters.ToArray() is not [var master]) return false;

@@ -1,7 +1,8 @@
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// Counts what happened in a run of the constant election. A run in which the master never changes proves little about masters.
+/// Counts the events in a run of the constant election, so that tests can verify that cases such as failover were actually
+/// exercised.
 /// </summary>
 internal sealed record VotingCoverage
 {

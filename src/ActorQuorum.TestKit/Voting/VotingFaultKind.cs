@@ -15,18 +15,18 @@ internal enum VotingFaultKind
     /// <summary>A process is paused for some time.</summary>
     Pause,
 
-    /// <summary>Some nodes are disconnected from the others, sometimes long enough to start a second formation.</summary>
+    /// <summary>Some nodes are disconnected from the others, sometimes long enough to elect their own master.</summary>
     Partition,
 
-    /// <summary>One direction between two nodes is cut.</summary>
+    /// <summary>Messages from one node to another are dropped. The opposite direction still works.</summary>
     OneWayCut,
 
-    /// <summary>A node's connections stay open, but no messages arrive.</summary>
+    /// <summary>All messages to and from a node are dropped, but its connections stay open.</summary>
     BlackHole,
 
     LostDatagrams,
 
-    /// <summary>Messages have a long latency.</summary>
+    /// <summary>Messages are delayed by up to 300 ms.</summary>
     SlowNetwork,
 
     /// <summary>Messages are reordered or duplicated.</summary>
@@ -40,7 +40,7 @@ internal enum VotingFaultKind
     /// <summary>A node's actors are starved of CPU time.</summary>
     Starve,
 
-    /// <summary>A node is asked to leave, and returns later.</summary>
+    /// <summary>A node shuts down gracefully and is restarted later.</summary>
     Dispatch,
 
     /// <summary>A second node with the same name is started on another machine.</summary>

@@ -5,7 +5,7 @@ using CoreRole = ActorQuorum.Core.Voting.VotingRole;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>The state of the election at the end of a turn.</summary>
+/// <summary>An immutable copy of this node's role, master, epoch and peers.</summary>
 internal readonly record struct ElectionSnapshot(CoreRole Role, VotingMember? Master, VotingEpoch Epoch, ImmutableArray<MemberView> Others)
 {
     /// <summary>Reuses the previous <see cref="Others"/> array if it is unchanged, so that callers can compare by reference.</summary>

@@ -7,7 +7,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>Writes epochs to disk. During a write, only the latest epoch is queued, because it supersedes all earlier epochs.</summary>
+/// <summary>
+/// Writes the epochs that this node accepts to disk, one at a time. If several epochs arrive while a write is in progress, only the
+/// newest is written next, because it supersedes the others.
+/// </summary>
 internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit)
     : TurnActor(context.Environment, turnLimit)
 {

@@ -23,7 +23,7 @@ internal sealed class VotingActors
 
     public VotingView View { get; }
 
-    /// <summary>The core is not thread-safe, so only the single-threaded simulator may use this property.</summary>
+    /// <summary>The election's state machine. It is not thread-safe, so only the single-threaded simulator may use it.</summary>
     public required VotingCore Core { get; init; }
 
     public IActorRef Node => _context.Node;

@@ -24,5 +24,5 @@ internal sealed record SaveEpoch(PersistEpoch Persist) : EpochMessage;
 
 internal sealed record EpochSaved(long Sequence) : EpochMessage;
 
-/// <summary>Calls <paramref name="Stopped"/> when the disk is idle. Later epochs are not written.</summary>
+/// <summary>Tells the <see cref="EpochActor"/> to ignore new epochs, finish its writes, and call <paramref name="Stopped"/>.</summary>
 internal sealed record StopEpochs(Action Stopped) : EpochMessage;

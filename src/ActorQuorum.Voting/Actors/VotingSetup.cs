@@ -25,7 +25,7 @@ internal sealed record VotingSetup
     /// <summary>The maximum interval between announcements.</summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The maximum number of messages per turn.</summary>
+    /// <summary>The maximum number of messages that an actor handles in one batch.</summary>
     public int TurnMessages { get; init; } = 1024;
 
     /// <summary>The scripts that run when the node becomes master or stops being master; null for none.</summary>

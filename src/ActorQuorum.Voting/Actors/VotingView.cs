@@ -24,7 +24,7 @@ internal sealed class VotingView
 
     public VotingView(VotingMember self) => _status = new() { Name = self.Name, Address = PeerContact.GetAddress(self).Address };
 
-    /// <summary>Raised during the VotingElectionActor's turn for each change of role, master or epoch.</summary>
+    /// <summary>Raised synchronously by the VotingElectionActor for each change of role, master or epoch.</summary>
     public event Action<VotingRoleChange>? RoleChanged;
 
     public VotingStatus Status => _status;

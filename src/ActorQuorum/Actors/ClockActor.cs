@@ -14,13 +14,14 @@ internal enum ClockMessage
 }
 
 /// <summary>
-/// The node's only source of time. At most one tick waits in a mailbox, behind all earlier messages. A node that was busy or paused
-/// therefore handles its leader's messages before it learns that time has passed.
+/// Sends ticks to the ElectionActor and the NodeActor. Each has at most one pending tick, which is queued behind earlier messages. A
+/// node that was busy or paused therefore handles the leader's messages before it checks its election timeout.
 /// </summary>
 internal sealed class ClockActor(NodeContext context) : TurnActor(context.Environment, int.MaxValue)
 {
     /// <summary>
-    /// Request deadlines are seconds long, so one check per heartbeat is enough. Fewer ticks let an idle node sleep longer.
+    /// Timer events per NodeActor tick, which gives one tick per heartbeat interval. That is often enough for request deadlines, and
+    /// lets an idle node sleep longer.
     /// </summary>
     private const int TicksPerNodeTick = 2;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Actors;
 
-/// <summary>The core's state at the end of a turn, as the rest of the node sees it.</summary>
+/// <summary>An immutable copy of the Raft core's state, published for the rest of the node.</summary>
 internal sealed record CoreStatus(
     Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, long AppliedIndex, bool CanVote)
 {

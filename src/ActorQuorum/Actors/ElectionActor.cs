@@ -85,7 +85,7 @@ internal sealed class ElectionActor(
         peer?.RecordSend(wasSent);
     }
 
-    /// <summary>Checks again that all voters are reachable, because a voter may have crashed since it reported its hash.</summary>
+    /// <summary>Orders the repair only if all voters are still reachable. A voter may have crashed since reporting its hash.</summary>
     private void Repair(RepairMember repair)
     {
         if (core.AreAllVotersHealthy(context.Now)) peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
@@ -110,7 +110,7 @@ internal sealed class ElectionActor(
 
     private void SendToSnapshotActor(Effects effects)
     {
-        // A follower can receive only one transfer at a time.
+        // Cancel obsolete transfers before starting new ones, because a follower can receive only one snapshot at a time.
         if (_sendingSnapshotsTo.Count > 0) _sendingSnapshotsTo.RemoveWhere(TryWithdrawSnapshot);
         foreach (var to in effects.SnapshotRequests)
         {

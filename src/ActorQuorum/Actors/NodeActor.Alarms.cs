@@ -17,7 +17,7 @@ internal sealed partial class NodeActor
 {
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a report is valid. A member repeats its report, because messages can be lost.</summary>
+    /// <summary>How long a shortage report stays valid. This spans several report periods, because messages can be lost.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
     private readonly LeaderCommand _alarm = new(long.MinValue + 1);
@@ -27,7 +27,7 @@ internal sealed partial class NodeActor
     private TimeSpan _leaderSince;
     private bool _wasMemoryLow;
 
-    /// <summary>Returns the alarms of the state machine. Null if it has none.</summary>
+    /// <summary>Returns the active alarms. Null if the state machine does not support alarms.</summary>
     public Func<AlarmSet>? Alarms { get; init; }
 
     public AlarmLog? AlarmLog { get; init; }

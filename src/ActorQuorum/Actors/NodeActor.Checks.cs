@@ -36,7 +36,7 @@ internal sealed partial class NodeActor
     /// <summary>Returns the version of the users and roles.</summary>
     public Func<long> AuthVersion { get; init; } = () => 0;
 
-    /// <summary>Replaces this node's damaged state. Called on the actor's turn.</summary>
+    /// <summary>Replaces this node's damaged state. Called from within the actor.</summary>
     public Action? Repair { get; init; }
 
     private void RestartChecks()
@@ -57,7 +57,7 @@ internal sealed partial class NodeActor
             CompleteCheck(check);
         }
 
-        // Read the alarms on every pass, because a new leader may not have applied them yet.
+        // Read the alarms each time instead of caching them, because a new leader may not have applied all alarm entries yet.
         var elapsed = context.Now - _lastCheck;
         if (elapsed < interval / AlarmSpeedupFactor) return;
         var isAlarmed = GetCorruptMembers().Any();
@@ -138,8 +138,8 @@ internal sealed partial class NodeActor
 
         if (verdict.Damaged.Contains(self))
         {
-            // A damaged leader must not spread its state, so it hands over. It waits until its own alarm is raised, because the
-            // alarm makes the next leader check again soon.
+            // A damaged leader hands over leadership so as not to spread its state. It first waits for its own CORRUPT alarm to be
+            // raised, because the alarm makes the next leader repeat the check sooner.
             if (GetCorruptMembers().Contains(self)) context.Election.Tell(new HandOver(verdict.Agreeing[0]));
             return;
         }

@@ -8,8 +8,8 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <content>
-/// Automatic compaction. Every node measures the age of the revisions, and the leader proposes to compact the old ones. An idle cluster
-/// writes nothing to its log.
+/// Automatic compaction. Every node tracks the age of each revision, but only the leader proposes compactions. Nothing is proposed
+/// unless there are old revisions to remove, so the log of an idle cluster does not grow.
 /// </content>
 internal sealed partial class NodeActor
 {

@@ -53,8 +53,8 @@ internal sealed partial class NodeActor
             if (expired.IsEmpty) continue;
             _expiries.Add(--_lastExpiry, expired);
 
-            // The decision is valid in this term only. If this node loses leadership and regains it, another leader may have
-            // renewed these leases in between.
+            // The expiry is valid only in this term. If this node loses leadership and regains it, another leader may have renewed
+            // these leases in between.
             context.Election.Tell(new Propose(_lastExpiry, LeaseRequests.Expire(expired.AsSpan())) { OnlyInTerm = view.Core.Term });
         }
     }

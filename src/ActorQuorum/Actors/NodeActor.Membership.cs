@@ -93,7 +93,7 @@ internal sealed partial class NodeActor
         _connected = [.. peersToKeep];
     }
 
-    /// <summary>Returns the connected members. At first, these are the configured ones.</summary>
+    /// <summary>Returns the peers that this node keeps connections to. Initially, these come from the node's settings.</summary>
     private IEnumerable<MemberId> GetConnectedMembers() =>
         _connected.IsEmpty ? view.FirstMembers.Select(member => member.Id).Where(id => id != self) : _connected;
 

@@ -11,7 +11,7 @@ internal sealed partial class NodeActor
 {
     private readonly List<Request> _reads = [];
 
-    /// <summary>Sends all reads of a turn as one request, because the leader's answer is valid for all of them.</summary>
+    /// <summary>Combines the queued reads into one request, because a single read index is valid for all of them.</summary>
     private void RouteReads()
     {
         if (_reads.Count == 0) return;
@@ -23,7 +23,10 @@ internal sealed partial class NodeActor
         Route(read);
     }
 
-    /// <summary>Dissertation §6.4: a follower answers from its own state at the read index. The leader sends no data.</summary>
+    /// <summary>
+    /// Serves reads whose read index is confirmed. For a forwarded query, the leader returns only the index, and the follower answers
+    /// from its own state (dissertation §6.4).
+    /// </summary>
     private void FetchView(ReadReady ready)
     {
         var needsLocalView = false;

@@ -173,7 +173,8 @@ internal sealed partial class NodeActor
     }
 
     /// <summary>
-    /// Unanswered requests may have reached the peer, so only queries are retried. Commands fail with an unknown outcome.
+    /// Handles a lost connection. Queries forwarded to the peer are retried. Forwarded commands fail with an unknown outcome, because
+    /// the peer may have received them.
     /// </summary>
     private void OnPeerLost(MemberId peer)
     {

@@ -4,8 +4,8 @@ namespace ActorQuorum.Actors;
 internal sealed partial class NodeActor
 {
     /// <summary>
-    /// The snapshot replaces entries that this node never applied. If a waiting command was at one of their indexes, this node cannot tell
-    /// whether the command was applied.
+    /// Fails the pending commands whose log entries the snapshot replaced. This node never applied those entries, so it cannot tell
+    /// whether the commands took effect.
     /// </summary>
     private void OnStateInstalled(StateInstalled installed)
     {

@@ -10,7 +10,7 @@ namespace ActorQuorum.Actors;
 /// <content>Collects the status of all members for the web page. This works on any node, even without a leader.</content>
 internal sealed partial class NodeActor
 {
-    /// <summary>Each open page polls once a second and has at most one request in flight.</summary>
+    /// <summary>The maximum number of concurrent surveys. Each open web page has at most one survey in progress.</summary>
     private const int MaxSurveys = 16;
 
     private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromMilliseconds(300);
@@ -34,7 +34,7 @@ internal sealed partial class NodeActor
                 continue;
             }
 
-            // Skip disconnected members. Reconnecting does not depend on the survey.
+            // Do not query disconnected members. The transport reconnects to them on its own.
             var isConnected = peers.GetConnectionStatus(member.Id).IsConnected;
             var isAsked = isConnected && _surveys.Count < MaxSurveys && peers.Send(member.Id, new SummaryRequest(survey.Number));
             survey.Add(new(member, isConnected, Summary: null), isAsked);

@@ -51,7 +51,7 @@ internal sealed partial class NodeActor(
             case StateHashed hashed: OnStateHashed(hashed); break;
             case PeerLost(var peer): OnPeerLost(peer); break;
 
-            // The node can already reply to this peer. The peer becomes a known member once it appears in the log.
+            // Nothing to do: the transport can already reply to this peer, which becomes a member once it appears in the log.
             case UnknownPeerConnected: break;
             case MemberAnswered(var from): if (view.Core.Leader == self) Availability?.RecordContact(from, context.Now); break;
             case InspectNode(var inspection): inspection.AddNode(_pending); break;
@@ -102,7 +102,10 @@ internal sealed partial class NodeActor(
         if (CanRetryWaiting(turn, before.Leader) || (view.IsDetached && turn.Membership?.Configuration is not null)) RouteWaiting();
     }
 
-    /// <summary>A former leader may never answer. Queries are retried. Commands are not, because they may have taken effect.</summary>
+    /// <summary>
+    /// Retries queries that were forwarded to a former leader, which may never answer. Commands are not retried, because they may have
+    /// taken effect.
+    /// </summary>
     private void RetryQueries(MemberId leader)
     {
         foreach (var request in _pending.GetForwarded())
@@ -119,8 +122,8 @@ internal sealed partial class NodeActor(
     }
 
     /// <summary>
-    /// Whether waiting requests can be retried now. While a leader is handing over, its own core refuses requests. They then wait
-    /// for the next tick, because an immediate retry would loop.
+    /// Whether waiting requests can be retried now. Requests that the leader's own core refused during a leadership transfer must wait
+    /// for the next tick, because retrying them immediately would cause a busy loop.
     /// </summary>
     private bool CanRetryWaiting(ElectionTurn turn, MemberId previousLeader)
     {
@@ -158,7 +161,7 @@ internal sealed partial class NodeActor(
         _outbox.Tick();
         if (context.AreSnapshotsBusy) context.Snapshots.Tell(SnapshotTick.Instance);
 
-        // Writes normally trigger measuring the disk and freeing memory. While they are refused, the tick has to do it.
+        // The StorageActor normally measures the disk and frees memory after each write. While writes are refused, trigger both here.
         if (view.DiskSpace != DiskSpace.Enough || IsMemoryLow) context.Storage.Tell(CheckSpace.Instance);
         if (context.IsMarkDue) context.Storage.Tell(MarkLog.Instance);
         DisconnectRemovedMembers();

@@ -43,7 +43,8 @@ internal sealed record DiskCondition(DiskSpace Space) : NodeMessage;
 internal sealed record CommandsApplied(ImmutableArray<AppliedCommand> Commands) : NodeMessage;
 
 /// <summary>
-/// More entries are waiting to be applied. Applying resumes once the current results are sent, which limits their memory use.
+/// The StorageActor has more entries to apply. It resumes once the NodeActor has sent the current results, so that results do not pile
+/// up in memory.
 /// </summary>
 internal sealed record ApplyPaused : NodeMessage
 {
@@ -63,7 +64,7 @@ internal sealed record StateInstalled(SnapshotMetadata Metadata) : NodeMessage;
 internal sealed record LeasesChanged(LeaseChanges Changes) : NodeMessage;
 
 /// <summary>This node's state was hashed.</summary>
-/// <param name="Requester">The leader that asked for it.</param>
+/// <param name="Requester">The leader that requested the hash.</param>
 /// <param name="Number">The number of the check.</param>
 /// <param name="Hash">The hash. Null if the requested revision is not available.</param>
 internal sealed record StateHashed(MemberId Requester, long Number, ulong? Hash) : NodeMessage;
@@ -73,7 +74,7 @@ internal sealed record StateHashed(MemberId Requester, long Number, ulong? Hash)
 internal sealed record HandOverLeadership(MemberId Successor) : NodeMessage;
 
 /// <summary>Asks all members for their status.</summary>
-/// <param name="Answer">Called with the result on the NodeActor's turn. Never called if the node stops first.</param>
+/// <param name="Answer">Called by the NodeActor with the result. Never called if the node stops first.</param>
 internal sealed record SurveyMembers(Action<ClusterSurvey> Answer) : NodeMessage;
 
 /// <summary>Makes the node reject new requests and fail the pending ones.</summary>

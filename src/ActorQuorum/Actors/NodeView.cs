@@ -17,15 +17,15 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     private readonly Lock _announceLock = new();
     private bool _isSilent;
 
-    /// <summary>Raised on the NodeActor's turn when the role, term or leader changes.</summary>
+    /// <summary>Raised by the NodeActor when the role, term or leader changes.</summary>
     public event Action<RoleChange>? RoleChanged;
 
-    /// <summary>Raised on the NodeActor's turn when the members change or become known.</summary>
+    /// <summary>Raised by the NodeActor when the members change or become known.</summary>
     public event Action? MembersChanged;
 
     private IReadOnlyList<MemberInfo> Members => _members ?? firstMembers;
 
-    /// <summary>The state of the core at the end of its latest turn.</summary>
+    /// <summary>The most recently published state of the Raft core.</summary>
     public CoreStatus Core
     {
         get => _core;
@@ -82,7 +82,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
     public bool IsDetached => _isDetached;
 
-    /// <summary>Adopts the members of the latest committed configuration. Before there is one, the configured members are used.</summary>
+    /// <summary>Adopts the members of a committed configuration. Until the first commit, members come from the node's settings.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
@@ -122,9 +122,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         }
     }
 
-    /// <summary>
-    /// Suppresses further role notifications. The core may still win an election during shutdown, and listeners must not act on it.
-    /// </summary>
+    /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
     public void Silence()
     {
         lock (_announceLock) _isSilent = true;

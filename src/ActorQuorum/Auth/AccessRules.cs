@@ -106,7 +106,9 @@ internal struct AccessRules
 
     private bool IsPermitted(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
 
-    /// <summary>A caller needs access to all keys of a lease, because the lease decides when they are deleted.</summary>
+    /// <summary>
+    /// Requires access to every key attached to the lease, because revoking or renewing the lease affects all of those keys.
+    /// </summary>
     private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
         _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
 

@@ -67,7 +67,8 @@ internal sealed class AuthTokens(TimeProvider time)
         Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
 
     /// <summary>
-    /// Signs the content and the password hash, so that a key from an old backup cannot forge tokens after a password change.
+    /// Signs a token. The signature also covers the password hash, so that a signing key taken from an old backup cannot be used to forge
+    /// tokens once the password has changed.
     /// </summary>
     private static void Sign(AuthState auth, AuthUser user, ReadOnlySpan<byte> content, Span<byte> signature)
     {
@@ -83,7 +84,8 @@ internal sealed class AuthTokens(TimeProvider time)
         var status = Base64Url.DecodeFromChars(token, bytes, out _, out var length);
         if (status != OperationStatus.Done || length <= NameOffset + SignatureBytes) return null;
 
-        // The decoder ignores whitespace and padding. Reject both, or variants of a single token could fill the cache.
+        // The decoder ignores whitespace and padding. Reject tokens that contain either, so that variants of one token cannot fill the
+        // cache.
         return token.Length == Base64Url.GetEncodedLength(length) ? bytes[..length] : null;
     }
 

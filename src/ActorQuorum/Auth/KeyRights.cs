@@ -17,7 +17,9 @@ internal sealed class KeyRights
         }
     }
 
-    /// <summary>Whether all keys of <paramref name="interval"/> are included. An empty interval is included if its first key is.</summary>
+    /// <summary>
+    /// Whether the rights cover every key in <paramref name="interval"/>. For an empty interval, only the start key is checked.
+    /// </summary>
     public bool Include(KeyInterval interval)
     {
         var requested = Interval.From(interval);
@@ -57,7 +59,7 @@ internal sealed class KeyRights
     }
 
     /// <summary>
-    /// The keys from <paramref name="Start"/> (inclusive) to <paramref name="End"/> (exclusive). Null means no upper limit.
+    /// A range of keys. <paramref name="Start"/> is inclusive. <paramref name="End"/> is exclusive, or null for no upper bound.
     /// </summary>
     private readonly record struct Interval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte>? End)
     {

@@ -29,7 +29,7 @@ internal sealed class StartupAuthGuard(KeyValueStore machine, DurableState durab
         }
         catch (InvalidProtocolBufferException)
         {
-            // The state machine refuses the command too.
+            // The state machine refuses a malformed command, so the command cannot enable authentication.
             return false;
         }
     }

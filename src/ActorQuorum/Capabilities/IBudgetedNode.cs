@@ -5,6 +5,6 @@ namespace ActorQuorum.Capabilities;
 /// <summary>A node whose clients share a memory budget.</summary>
 internal interface IBudgetedNode
 {
-    /// <summary>Reserve the size of a large response from this budget before sending the response.</summary>
+    /// <summary>The shared budget. Charge a large response to it before sending the response.</summary>
     MemoryBudget Memory { get; }
 }

@@ -2,7 +2,7 @@ namespace ActorQuorum.Capabilities;
 
 internal sealed record NodeInspection
 {
-    /// <summary>Captured in the same turn as the other Raft state in this record.</summary>
+    /// <summary>The node's status, captured at the same moment as the other Raft state in this record.</summary>
     public required NodeStatus Status { get; init; }
 
     /// <summary>The member that got this node's vote in the current term.</summary>

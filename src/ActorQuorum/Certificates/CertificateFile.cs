@@ -10,7 +10,7 @@ internal static class CertificateFile
 {
     private const int MaxFileBytes = 1 << 20;
 
-    /// <summary>The extended key usage for server authentication. A certificate that lists no usages also permits it.</summary>
+    /// <summary>The extended key usage for server authentication. A certificate that lists no usages is also valid for a server.</summary>
     public static Oid ServerPurpose { get; } = new("1.3.6.1.5.5.7.3.1");
 
     /// <summary>Whether an exception means that a file is missing or has no usable content.</summary>

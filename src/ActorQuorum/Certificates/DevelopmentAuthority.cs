@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Certificates;
 
-/// <summary>A certificate authority for development and tests. The certificates it issues never outlive its own.</summary>
+/// <summary>A certificate authority for development and tests. Issued certificates expire no later than the CA certificate.</summary>
 internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisposable
 {
     private const int SerialBytes = 16;

@@ -71,7 +71,7 @@ internal sealed class ReloadedFiles<T>
         {
             try
             {
-                // Open the file, because the path can be a symbolic link whose target changes, as in Kubernetes.
+                // Open the file in order to follow symbolic links. Kubernetes updates a mounted secret by changing a link's target.
                 using var file = File.OpenHandle(path);
                 return new(File.GetLastWriteTimeUtc(file), RandomAccess.GetLength(file));
             }

@@ -10,7 +10,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     /// <summary>Whether the node joins an existing cluster instead of founding one. If so, it learns the members from the log.</summary>
     public bool IsJoining { get; init; }
 
-    /// <summary>Computes the identity from <paramref name="options"/>. Addresses are not included, because a member can move.</summary>
+    /// <summary>Computes the identity from <paramref name="options"/>. The ids do not depend on addresses, which can change.</summary>
     public static ClusterIdentity Create(NodeOptions options)
     {
         if (options.Join is { } join) return Create(options, join);

@@ -38,7 +38,7 @@ public sealed record LimitOptions
     /// <summary>The maximum number of committed entries queued for the state machine (<c>limits.apply-window</c>).</summary>
     public int ApplyWindow { get; init; } = 8192;
 
-    /// <summary>The maximum number of messages that an actor handles in one turn (<c>limits.turn</c>).</summary>
+    /// <summary>The maximum number of messages that an actor handles in one batch, called a turn (<c>limits.turn</c>).</summary>
     public int TurnMessages { get; init; } = 1024;
 
     /// <summary>The maximum number of queued messages per member, in each direction (<c>limits.peer-queue</c>).</summary>

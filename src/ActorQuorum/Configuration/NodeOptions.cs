@@ -28,7 +28,8 @@ public sealed record NodeOptions
     public required IReadOnlyList<MemberOptions> Members { get; init; }
 
     /// <summary>
-    /// The cluster to join. Null for a founding member, and for a node that has already joined, whose data directory records the cluster.
+    /// The cluster to join, or null for a founding member. A node that has already joined does not need this setting, because its data
+    /// directory records the cluster.
     /// </summary>
     public ClusterJoin? Join { get; init; }
 

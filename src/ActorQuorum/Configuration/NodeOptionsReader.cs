@@ -154,7 +154,7 @@ public static class NodeOptionsReader
         var configured = Node(nodeName).Text("data-dir");
         if (nodeName is null) return configured;
 
-        // No member can have this name, because it is too long.
+        // Resolve the directory again with a name that no member can have, to find out whether the directory depends on the name.
         var impossibleName = new string('-', MembersReader.MaxNameLength + 1);
         return DataDirectoryResolver.Resolve(configured, Node(impossibleName).Text("data-dir"), nodeName, Node(null).OptionalText("name"));
 

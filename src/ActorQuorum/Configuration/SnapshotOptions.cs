@@ -32,7 +32,9 @@ public sealed record SnapshotOptions
     /// <summary>The number of snapshot bytes in one message (<c>snapshot.chunk-size</c>).</summary>
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
-    /// <summary>Caps the size limits relative to the store's quota, so that the in-memory log fits in a small process.</summary>
+    /// <summary>
+    /// Caps the size limits relative to the store's quota, so that the in-memory log cannot exhaust the process's memory.
+    /// </summary>
     internal SnapshotOptions LimitToQuota(long quotaBytes) => this with
     {
         SizeBytes = Math.Min(SizeBytes, quotaBytes / 2),

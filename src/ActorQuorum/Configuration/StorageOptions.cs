@@ -6,7 +6,7 @@ public enum StorageKind
     /// <summary>A write-ahead log in the data directory.</summary>
     Disk,
 
-    /// <summary>Only in memory. After a restart, the node has a new incarnation and cannot vote until it has caught up.</summary>
+    /// <summary>Only in memory. A restarted node has lost its data, and cannot vote until it has caught up.</summary>
     Memory,
 }
 

@@ -26,7 +26,9 @@ internal sealed class DataDirectory : IDisposable
 
     public IdentityFile Identity { get; }
 
-    /// <summary>A random number, never zero. It changes only when the directory's content is replaced.</summary>
+    /// <summary>
+    /// A nonzero number that identifies the directory's content. It changes only when the content is replaced, as by a reset.
+    /// </summary>
     public ulong Incarnation => Identity.Incarnation;
 
     /// <summary>The directory of the write-ahead log, which has at least one segment.</summary>
@@ -98,8 +100,8 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Switches to a new era by atomically replacing the identity file, then deletes the previous era's data. The new era's log and
-    /// snapshots must already be complete and durable.
+    /// Switches to a new <see cref="IdentityFile.Era"/> by atomically replacing the identity file, then deletes the previous era's data.
+    /// The new era's log and snapshots must already be complete and durable.
     /// </summary>
     public static void BeginEra(IFileSystem files, string path, IdentityFile identity)
     {
@@ -231,7 +233,10 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <remarks>If another era has data, the identity file may be a stale copy, so that data must not be deleted as a leftover.</remarks>
+    /// <remarks>
+    /// If another era's directories contain data, the identity file may be a stale copy. The error lists those directories, because they
+    /// may hold the node's current data.
+    /// </remarks>
     private static DataDirectoryException MissingLogError(IFileSystem files, string path, string log)
     {
         IReadOnlyList<string> others = EraDirectories.FindData(files, path);
@@ -243,7 +248,9 @@ internal sealed class DataDirectory : IDisposable
             + "or move the whole directory away and let this node join again with an empty one.");
     }
 
-    /// <summary>Records the process id for the "in use" error of other processes. It is only a hint, so it is not flushed.</summary>
+    /// <summary>
+    /// Records the process id, so that another process can report who holds the lock. The id is only a hint and is not flushed.
+    /// </summary>
     private static void WriteHolder(IFileSystem files, string path)
     {
         string holder = Path.Combine(path, HolderName);

@@ -13,17 +13,20 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public const string Name = "identity";
 
     /// <summary>
-    /// How many times <c>reset</c>, <c>solo</c> or <c>recover</c> has replaced the directory's content. It selects the log directory.
+    /// How many times <c>reset</c>, <c>solo</c> or <c>recover</c> has replaced the directory's content. Each era has its own log and
+    /// snapshot directories.
     /// </summary>
     public int Era { get; init; }
 
     /// <summary>
-    /// The cluster id derived from the configuration. It differs from <see cref="ClusterId"/> once the node has gone solo.
+    /// The cluster id derived from the configuration. It differs from <see cref="ClusterId"/> once <c>aq solo</c> has turned the node
+    /// into a new single-node cluster.
     /// </summary>
     public ulong ConfiguredClusterId { get; init; } = ClusterId;
 
     /// <summary>
-    /// Whether <c>reset</c> started this era. A reset node never founds a cluster, but can join a different cluster while it has no data.
+    /// Whether <c>reset</c> started this era. A reset node never bootstraps a new cluster, but it can join a different cluster as long as
+    /// it has no data.
     /// </summary>
     public bool IsReset { get; init; }
 

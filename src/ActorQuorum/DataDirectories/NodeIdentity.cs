@@ -32,8 +32,8 @@ internal static class NodeIdentity
     }
 
     /// <summary>
-    /// Returns the node's identity once its storage is open. If the node has gone solo, its cluster id differs from the configured id,
-    /// and the members come from its log (docs/snapshots.md, "Eras").
+    /// Returns the node's identity once its storage is open. If <c>aq solo</c> has turned the node into a new cluster, the cluster id and
+    /// the members come from storage instead of the configuration (docs/snapshots.md, "Eras").
     /// </summary>
     public static ClusterIdentity FromStorage(ClusterIdentity configured, NodeStorage storage)
     {

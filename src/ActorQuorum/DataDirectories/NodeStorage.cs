@@ -23,15 +23,15 @@ internal sealed class NodeStorage : IDisposable
         _directory = directory;
     }
 
-    /// <summary>The configured cluster id, or the new id if the node has gone solo.</summary>
+    /// <summary>The configured cluster id, or the new id that <c>aq solo</c> assigned.</summary>
     public ulong ClusterId { get; }
 
-    /// <summary>The incarnation of the data directory. In-memory storage gets a new incarnation each time it is opened.</summary>
+    /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
     public ulong Incarnation { get; }
 
     public DurableState Durable { get; }
 
-    /// <summary>Whether the directory was reset. A reset node never founds a cluster.</summary>
+    /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
     public bool IsReset { get; private init; }
 
     public ILogStore Log { get; }

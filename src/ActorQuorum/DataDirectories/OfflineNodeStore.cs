@@ -51,13 +51,14 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     /// <summary>
-    /// Clears the log, the term and the vote. The node gets a new incarnation, so it is a non-voting follower until its cluster accepts
-    /// it again. It never founds a cluster, but can join a different one. A solo node returns to its configured cluster.
+    /// Clears the log, the term and the vote. The node gets a new <see cref="DataDirectory.Incarnation"/>, so it cannot vote until its
+    /// cluster readmits it. The node can also join a different cluster, but never bootstraps a new one. After <see cref="MakeSolo"/>, a
+    /// reset restores the configured cluster id.
     /// </summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
     public void Reset(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ConfiguredClusterId);
 
-    /// <summary>Like <see cref="Reset"/>, but a solo node stays in its current cluster.</summary>
+    /// <summary>Like <see cref="Reset"/>, but keeps a cluster id that <see cref="MakeSolo"/> assigned.</summary>
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
     public void Repair(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ClusterId);
 
@@ -110,7 +111,7 @@ internal sealed class OfflineNodeStore : IDisposable
                 + "Choose a new directory, or move this one away. Nothing was changed.");
         }
 
-        // A log without an identity may still be needed, so a directory with unknown content is never overwritten.
+        // Never overwrite a non-empty directory. Even without an identity file, it may contain a log that is still needed.
         if (files.ListDirectories(options.DataDirectory).Count > 0 || !files.List(options.DataDirectory).All(DataDirectory.IsLockFile))
         {
             throw new DataDirectoryException(
@@ -167,7 +168,7 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
-    /// <param name="Durable">The log, the term, the vote and the identity.</param>
+    /// <param name="Durable">The log and the Raft hard state.</param>
     internal sealed record StoredState(KeyValueStore Snapshot, DurableState Durable)
     {
         /// <summary>The last index known to be committed. Later entries may be committed too.</summary>

@@ -5,8 +5,8 @@ using ActorQuorum.Log;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Handles data directories that were reset and are still empty (docs/reference/command-line.md). Their node can return to its cluster
-/// or join a different one. Once the directory contains data, it can no longer be assigned to a different cluster.
+/// Handles a data directory that was reset and is still empty (docs/reference/command-line.md). In that state, the node can rejoin its
+/// cluster or join a different one. Once the directory contains data, the node can no longer switch clusters.
 /// </summary>
 internal static class ResetDirectory
 {
@@ -19,7 +19,7 @@ internal static class ResetDirectory
     }
 
     /// <summary>
-    /// Starts a new era that belongs to the cluster being joined. Does nothing unless the directory was reset and is still empty.
+    /// Rewrites the directory's identity for the cluster being joined. Does nothing unless the directory was reset and is still empty.
     /// </summary>
     public static void AssignToCluster(IFileSystem files, NodeOptions options, ClusterJoin join)
     {

@@ -6,7 +6,7 @@ namespace ActorQuorum.Files;
 /// <summary>Computes CRC-32C (Castagnoli) checksums.</summary>
 internal static class Crc32C
 {
-    /// <summary>Continues the checksum <paramref name="crc"/> over more bytes. Start with 0.</summary>
+    /// <summary>Updates the running checksum <paramref name="crc"/> with more bytes. Pass 0 to start a new checksum.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
         crc = ~crc;

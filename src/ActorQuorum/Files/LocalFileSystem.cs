@@ -55,7 +55,7 @@ internal sealed class LocalFileSystem : IFileSystem
             return null;
         }
 
-        // On Unix, .NET also locks files, but an environment variable can turn that off.
+        // Lock the file explicitly on Unix. FileShare.None also locks it, but an environment variable can disable .NET's file locking.
         try
         {
             if (OperatingSystem.IsWindows() || PlatformCalls.TryLockExclusively(file.SafeFileHandle, path))

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Files;
 
 /// <summary>
-/// An in-memory file system, in which a node without a disk keeps a snapshot while sending it. One thread can write while others read.
+/// An in-memory file system. A diskless node uses it to hold a snapshot that is being sent. One thread can write while others read.
 /// </summary>
 internal sealed class MemoryFiles : IFileSystem
 {

@@ -10,7 +10,7 @@ internal static partial class PlatformCalls
     private const int LockExclusive = 2;
     private const int LockNonBlocking = 4;
 
-    /// <summary>EWOULDBLOCK: 11 on Linux, 35 on macOS.</summary>
+    /// <summary>Whether the error is EWOULDBLOCK (11 on Linux, 35 on macOS), which means that the file is already locked.</summary>
     public static bool IsHeldElsewhere(int errorNumber) => errorNumber == (OperatingSystem.IsLinux() ? 11 : 35);
 
     /// <summary>Makes the data of a file durable, with the metadata that is needed to read it.</summary>

@@ -80,7 +80,7 @@ internal sealed class LeaderService<T>(
         }
     }
 
-    /// <summary>Stops the service and waits for its work, which would otherwise go on to use disposed services.</summary>
+    /// <summary>Stops the service and waits for its task to complete, so that the scope is not disposed while it is in use.</summary>
     private async Task EndAsync(T service, Task work)
     {
         try
@@ -94,7 +94,7 @@ internal sealed class LeaderService<T>(
         }
     }
 
-    /// <summary>Keeps waiting even after the timeout, because two instances of the service must not overlap.</summary>
+    /// <summary>Stops the service. After the timeout, logs a warning but keeps waiting, because two instances must not overlap.</summary>
     private async Task StopAsync(T service)
     {
         var stop = service.StopAsync(CancellationToken.None);

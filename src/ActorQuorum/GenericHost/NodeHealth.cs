@@ -15,7 +15,7 @@ internal static class NodeHealth
         timeout.CancelAfter(s_timeout);
         try
         {
-            // Any linearizable read needs a leader and the latest state.
+            // The key is irrelevant: a linearizable read succeeds only if there is a leader and this node has caught up.
             await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
             return HealthCheckResult.Healthy(node.IsLeader ? "This node is the leader." : $"The leader is {node.Leader?.Name}.");
         }

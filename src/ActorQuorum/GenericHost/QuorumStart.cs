@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Starts the node when it is first resolved. A hosted service would start it too late, because the host constructs all services
-/// before starting any. This blocks until the log has been read, which the host would have to wait for anyway.
+/// Starts the node when it is first resolved. Starting it from a hosted service would be too late, because the host constructs all
+/// services before it starts any of them. Resolving the node blocks until the log has been read.
 /// </summary>
 internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IServiceProvider services)
 {

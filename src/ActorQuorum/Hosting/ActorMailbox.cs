@@ -10,9 +10,8 @@ using Akka.Remote.Transport;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// The mailbox of the node's actors and of Akka.Remote's actors. It is unbounded, and counts messages from peers in
-/// <see cref="InboundLoad"/>. With <c>refuse-auto-received = on</c> it drops messages such as <see cref="PoisonPill"/> and
-/// <see cref="Identify"/>. External code must not stop a node's actor, and a message that bypasses Receive would leave a turn open.
+/// An unbounded mailbox that counts queued peer messages in <see cref="InboundLoad"/>. Both the node's actors and Akka.Remote's actors
+/// use it.
 /// </summary>
 internal sealed class ActorMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<ActorMailbox.Queue>
@@ -32,7 +31,9 @@ internal sealed class ActorMailbox(Settings settings, Config config)
 
         public void Enqueue(IActorRef receiver, Envelope envelope)
         {
-            // An actor that watches another one needs Terminated.
+            // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify. They would let external code stop the
+            // actor. They also bypass TurnActor.Receive, so EndTurn might not be called. Terminated is kept, because DeathWatch needs
+            // it.
             if (refusesAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
             if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Add(size);
             _messages.Enqueue(envelope);

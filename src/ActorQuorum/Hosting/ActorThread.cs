@@ -63,7 +63,7 @@ internal sealed class ActorThread : ExecutorService
     }
 }
 
-/// <summary>Gives a dispatcher an <see cref="ActorThread"/>. Akka creates it from the configuration.</summary>
+/// <summary>Gives a dispatcher its own <see cref="ActorThread"/>. Akka instantiates this class from the configuration.</summary>
 internal sealed class ActorThreadExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {

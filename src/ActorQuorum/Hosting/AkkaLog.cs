@@ -6,8 +6,8 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Writes Akka's log events to the node's log on the calling thread. An actor-based logger would slow down startup.
-/// Akka.Remote's events are demoted to debug level, because it logs several warnings per second while a member is down.
+/// Writes Akka's log events to the node's log on the calling thread. An actor-based logger would slow down startup. Akka.Remote logs
+/// several warnings per second while a member is down, so its events are demoted to debug level.
 /// </summary>
 internal sealed class AkkaLog : MinimalLogger
 {
@@ -65,7 +65,8 @@ internal sealed class AkkaLog : MinimalLogger
         || line.LogSource.StartsWith("remoting", StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether the event reports an oversized or unreadable message. Akka keeps the connection open, so nothing else reports this.
+    /// Whether the event reports an oversized or unreadable message. Akka drops such a message without closing the connection, so this
+    /// event is the only sign of the loss.
     /// </summary>
     private static bool IsLostMessage(LogEvent line) =>
         line.Cause is not null && line.LogClass?.Name is "EndpointWriter" or "EndpointReader" && line.LogLevel() >= AkkaLevel.WarningLevel;

@@ -8,7 +8,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     private readonly NodeLifetime _lifetime;
     private readonly Thread _thread;
 
-    /// <summary>Not a SemaphoreSlim, whose spinning would waste CPU time on waits as long as a flush.</summary>
+    /// <summary>Signals a new job. A SemaphoreSlim would spin before blocking, which wastes CPU time on long waits.</summary>
     private readonly AutoResetEvent _hasJob = new(false);
     private (Action Write, Action Flush, Action Done) _job;
     private volatile bool _isDisposed;

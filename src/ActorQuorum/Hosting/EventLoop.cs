@@ -8,7 +8,7 @@ namespace ActorQuorum.Hosting;
 /// </summary>
 internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
 {
-    // Limits how long AfterPass actions wait under constant load.
+    // The maximum number of work items in one pass. This limits how long AfterPass actions wait under constant load.
     private const int RunsPerPass = 64;
 
     [ThreadStatic]

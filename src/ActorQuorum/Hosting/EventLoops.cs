@@ -5,7 +5,7 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>The event loops of one actor system. Its executors find them through the system's setup.</summary>
+/// <summary>The event loops of one actor system. Executors look up this object in the system's setup.</summary>
 internal sealed class EventLoops(Action<Exception> onError) : Setup
 {
     private readonly ConcurrentDictionary<string, Lazy<EventLoop>> _loops = new(StringComparer.Ordinal);

@@ -8,13 +8,13 @@ namespace ActorQuorum.Hosting;
 
 internal sealed record NodeSystemOptions
 {
-    /// <summary>The address at which the other members reach this one. With port zero, the system chooses a port.</summary>
+    /// <summary>The address at which the other members reach this node. If the port is zero, the OS chooses one.</summary>
     public required HostAndPort Address { get; init; }
 
     /// <summary>The address to listen on. Defaults to <see cref="Address"/>.</summary>
     public HostAndPort? Listen { get; init; }
 
-    /// <summary>A socket that is already listening. The system closes it.</summary>
+    /// <summary>A socket that is already listening. The actor system takes ownership of it.</summary>
     public Socket? ListeningSocket { get; init; }
 
     /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
@@ -22,7 +22,7 @@ internal sealed record NodeSystemOptions
 
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 
-    /// <summary>Whether the StorageActor has its own thread, because users' processors run on it.</summary>
+    /// <summary>Whether the StorageActor gets its own thread, so that user-defined processors cannot block the other actors.</summary>
     public bool HasStorageThread { get; init; }
 
     public LimitOptions Limits { get; init; } = new();

@@ -70,7 +70,7 @@ internal enum CommandKind : byte
 /// </summary>
 internal static class Command
 {
-    /// <summary>The size of the prefix before the client's message. A buffer for a request must leave this space free.</summary>
+    /// <summary>The size of the format and kind bytes. A request buffer must reserve this much space before the client's message.</summary>
     public const int PrefixBytes = 2;
 
     private const byte AnonymousFormat = 1;

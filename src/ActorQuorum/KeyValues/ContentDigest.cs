@@ -93,7 +93,7 @@ internal static class ContentDigest
         return bytes;
     }
 
-    // A read never goes past the newest version at or below the compacted revision. A tombstone below that revision can be ignored.
+    // A tombstone below the compacted revision is skipped, because to a reader it is the same as a key that never existed.
     private static bool IsReadable(KeyVersion version, long compacted) => version.IsLive || version.ModRevision >= compacted;
 
     private static void Add(IncrementalHash hash, long number)

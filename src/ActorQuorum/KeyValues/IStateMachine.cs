@@ -86,8 +86,8 @@ internal interface IStateView
 }
 
 /// <summary>
-/// A state that any thread can write to a snapshot while commands continue. Versions that the commands drop stay in memory until this
-/// object is disposed. Any thread can dispose it.
+/// A point-in-time state that can be written to a snapshot while commands are being applied. Compacted versions stay in memory until the
+/// capture is disposed. Any thread can write or dispose the capture.
 /// </summary>
 internal interface IStateCapture : IDisposable
 {

@@ -10,8 +10,8 @@ internal sealed class KeySpans
     public static KeySpans None { get; } = new([]);
 
     /// <summary>
-    /// Creates a set from intervals. An interval whose end is not greater than its start adds no keys. This applies to open intervals too,
-    /// because their end is a zero byte.
+    /// Creates a set from intervals. An interval is ignored if its end is not greater than its start. Open-ended intervals are therefore
+    /// ignored too, because their end is encoded as a zero byte.
     /// </summary>
     public static KeySpans Create(IEnumerable<KeyInterval> intervals)
     {

@@ -15,7 +15,9 @@ internal sealed partial class KeyValueStore
 
     private Deletion? _deletion;
 
-    /// <summary>If the deletion is the only operation of a txn branch, whether that is the success branch; otherwise, null.</summary>
+    /// <summary>
+    /// Set when a txn consists of a single delete: true for the success branch, false for the failure branch. Otherwise null.
+    /// </summary>
     private bool? _txnBranch;
 
     public CommandResult? Continue()

@@ -8,8 +8,8 @@ namespace ActorQuorum.KeyValues;
 internal sealed partial class KeyValueStore
 {
     /// <summary>
-    /// The number of keys that one expiry command may delete. Leases that would exceed it are postponed, so that other requests are
-    /// not delayed. The first lease is always removed, however many keys it has.
+    /// The maximum number of keys that one expiry command deletes. Leases that would exceed the limit are postponed, so that other
+    /// requests are not delayed. The first lease is always removed, however many keys it has.
     /// </summary>
     private const int KeysPerExpiry = 2000;
 

@@ -3,7 +3,6 @@ using ActorQuorum.Processors;
 
 namespace ActorQuorum.KeyValues;
 
-/// <content>Commands for processors.</content>
 internal sealed partial class KeyValueStore
 {
     private readonly ProcessorSet _processors;

@@ -11,7 +11,7 @@ internal sealed partial class KeyValueStore
     /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
     private const int MinGainDivisor = 32;
 
-    /// <summary>The size limit of the state. Above three quarters of it, old versions are compacted to make room.</summary>
+    /// <summary>The size limit of the state. Once the state exceeds 75% of the limit, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
     public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes;

@@ -18,10 +18,12 @@ namespace ActorQuorum.KeyValues;
 /// </summary>
 internal sealed partial class KeyValueStore : IStateMachine
 {
-    // A batch takes milliseconds, even if every version also removes a key from the index. One batch is enough for most compactions.
+    // The number of compacted versions that a compaction or a FreeMemory call frees. This is enough for most compactions, and takes only
+    // milliseconds even if every version also removes a key from the index.
     private const int DropsPerBatch = 8 << 10;
 
-    // A step takes microseconds. Each command also drops two versions for every version it writes, so cleanup always catches up.
+    // The number of compacted versions that each command or read frees, which takes microseconds. A command frees two more for every
+    // version that it writes, so cleanup always catches up.
     private const int DropsPerStep = 16;
 
     private readonly long _answerLimitBytes;
@@ -240,10 +242,10 @@ internal sealed partial class KeyValueStore : IStateMachine
         return Answer(ReadOnlyMemory<byte>.Empty);
     }
 
-    // Callers cannot tell when versions are dropped, because reads and digests ignore everything below the compacted revision.
+    // Frees compacted versions. The timing is invisible to clients, because reads and digests already ignore those versions.
     private void Drop(long limit)
     {
-        // A snapshot may still need the versions. A later call drops them.
+        // Postpone the cleanup while a snapshot is being written, because the snapshot may still need the versions.
         if (!_hasVersionsToDrop || Volatile.Read(ref _captures) > 0)
         {
             return;
@@ -258,7 +260,7 @@ internal sealed partial class KeyValueStore : IStateMachine
         if (dropped < limit && IsNearQuota) dropped += _index.DropBeforeOldest(limit - dropped);
         _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
 
-        // The cached view would keep the removed versions alive.
+        // Discard the cached view, so that the removed versions can be garbage-collected.
         if (dropped > 0)
         {
             _view = null;

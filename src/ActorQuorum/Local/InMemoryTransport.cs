@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Local;
 
-/// <summary>Connects nodes within one process, without ports. Akka.Remote creates one for each node, from the node's settings.</summary>
+/// <summary>An Akka.Remote transport that connects nodes within one process, without ports. Each node has its own instance.</summary>
 #pragma warning disable CA1852 // A test derives from it.
 internal class InMemoryTransport : Transport
 {
@@ -68,7 +68,7 @@ internal class InMemoryTransport : Transport
         [Obsolete("Akka.Remote marks this method as obsolete, but still calls it.")]
         public override void Disassociate() => OtherEnd!.Notify(new Disassociated(DisassociateInfo.Unknown));
 
-        // Two connections can have the same addresses.
+        // Use reference equality, because two connections can have the same addresses.
         public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
         public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);

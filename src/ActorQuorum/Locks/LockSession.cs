@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// A lease, and the keys of the locks that this process holds or is waiting for. Any other key on the lease was left by a request whose
-/// outcome is unknown. That request can still take effect at any time, so the session keeps deleting stray keys while the lease lasts.
+/// A lease, and the keys of the locks that this process holds or is waiting for. A request whose outcome is unknown can leave a stray key
+/// on the lease. Because such a request can take effect at any later time, the session keeps deleting stray keys until the lease ends.
 /// </summary>
 internal sealed class LockSession : IAsyncDisposable
 {

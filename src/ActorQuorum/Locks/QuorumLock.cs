@@ -29,7 +29,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
     /// <summary>
     /// A token that is cancelled when the lock is lost, for example because the cluster is unreachable. Unless this process is paused,
-    /// that happens before another process can acquire the lock. Releasing the lock does not cancel the token.
+    /// the token is cancelled before another process can acquire the lock. Releasing the lock does not cancel the token.
     /// </summary>
     public CancellationToken Lost => _lost.Token;
 

@@ -71,7 +71,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
             throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
 
-        // A timer can wait for 49 days at most.
+        // Timers are limited to 49 days, so treat a longer wait as infinite.
         if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
         var bytes = ByteString.CopyFromUtf8(name);
         return bytes.Length <= MaxNameBytes
@@ -82,8 +82,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// Finds the lease of a lock's holder. If the first key in the queue belongs to this process, it counts only once the acquisition
-    /// has completed. Otherwise the acquisition is still in progress, or the key was left by a failed request and will be deleted.
+    /// Finds the lease of a lock's holder. The lock is reported as free if the first key in the queue belongs to this process but is not
+    /// marked as held. Such a key is either still being acquired, or was left by a failed request and will be deleted.
     /// </summary>
     /// <returns>The lease; null if the lock is free.</returns>
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
@@ -100,7 +100,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Releases all locks.</summary>
-    /// <returns>A task that completes when they are released.</returns>
+    /// <returns>A task that completes when the locks are released.</returns>
     public async ValueTask DisposeAsync()
     {
         Task<LockSession>? last;

@@ -42,8 +42,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     public long Id { get; }
 
     /// <summary>
-    /// Whether the lease is guaranteed not to have expired. Unlike the tokens, which can fire late on a busy machine, this property
-    /// checks the clock. Once false, it stays false, so that a lock that its holder has abandoned is never renewed.
+    /// Whether the lease is guaranteed not to have expired. This property checks the clock, whereas the <see cref="Lost"/> token can be
+    /// cancelled late on a busy machine. Once false, the value stays false, so that an abandoned lock is never renewed.
     /// </summary>
     public bool IsValid
     {
@@ -69,7 +69,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<RenewedLease> GrantAsync(QuorumLeases leases, TimeSpan timeToLive, TimeProvider time)
     {
-        // The TTL is measured from now, so a response after this timeout is useless. That can happen if the leader is partitioned.
+        // Stop waiting once the new lease would already count as lost. A response can take that long if the leader is partitioned.
         using var timeout = new CancellationTokenSource(timeToLive * LostAfter, time);
         var sentAt = time.GetTimestamp();
         try
@@ -89,7 +89,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels <paramref name="source"/> when the lease is lost. Its callbacks run asynchronously, so they cannot delay other sources.
+    /// Cancels <paramref name="source"/> when the lease is lost. The source's callbacks run asynchronously, so a slow callback cannot
+    /// delay the notification of other locks.
     /// </summary>
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
         _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).CancelAsync(), source);

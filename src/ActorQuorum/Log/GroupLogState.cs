@@ -3,15 +3,15 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Log;
 
 /// <summary>
-/// The start and end of one group's log, and the rules for changing it. The writer and recovery use the same rules, so the log never
-/// contains a record that recovery would reject. Methods that return a string return an error message, or null on success.
+/// Tracks where one Raft group's log starts and ends, and validates changes to the log. The writer and recovery both use this class, so
+/// the writer never produces a record that recovery would reject. The validating methods return an error message, or null on success.
 /// </summary>
 internal sealed class GroupLogState
 {
-    /// <summary>The first index of each term after the base, in ascending order.</summary>
+    /// <summary>The first index of each term after <see cref="Base"/>, in ascending order.</summary>
     private readonly List<LogPosition> _terms = [];
 
-    /// <summary>True while the base is known only from the start of a segment, and no snapshot record has confirmed it.</summary>
+    /// <summary>True if <see cref="Base"/> was taken from a segment's start position and no snapshot record has confirmed it yet.</summary>
     private bool _isBaseProvisional;
 
     /// <summary>The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</summary>
@@ -25,7 +25,6 @@ internal sealed class GroupLogState
 
     public LogPosition Last => new(LastIndex, LastTerm);
 
-    /// <summary>The last recorded term, vote and identity.</summary>
     public HardState State { get; private set; } = HardState.Initial;
 
     public long StateTerm => State.Term;
@@ -130,7 +129,8 @@ internal sealed class GroupLogState
     }
 
     /// <summary>
-    /// Whether the log can end at this position. If its last entry was in a deleted segment, the term is unknown and not compared.
+    /// Whether <paramref name="position"/> matches the end of the log. If the last entry was in a deleted segment, its term is unknown
+    /// and only the index is compared.
     /// </summary>
     public bool CanEndAt(LogPosition position) => Last == position || (LastIndex == position.Index && IsBaseWithUnknownTerm(position));
 

@@ -2,8 +2,8 @@ using ActorQuorum.Files;
 namespace ActorQuorum.Log;
 
 /// <summary>
-/// Reads the log at startup (docs/storage.md, "Recovery"). Everything covered by the highest sync mark must be valid. Later records are
-/// kept up to the first damaged record, and are flushed again before use.
+/// Reads the log at startup (docs/storage.md, "Recovery"). All records that a <see cref="SyncMark"/> reports as flushed must be intact.
+/// Later records are kept up to the first damaged record, and are flushed again before use.
 /// </summary>
 internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
 {
@@ -210,8 +210,9 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
         CheckStartPosition(path, Segment);
 
-        // Data that no mark covers may exist only in the page cache, and after a failed flush another flush does not write it. Copying
-        // it to a new file makes it durable. This also applies to a clean stop, because flushing that record may have failed.
+        // Data that no sync mark covers may exist only in the page cache. If an earlier flush failed, flushing again would not write that
+        // data, so copy the segment to a new file instead. This is needed even after a clean stop, because the final flush may have
+        // failed.
         if (damage is null && end == SyncedBytes)
             return files.Open(path, create: false);
         IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Log;
 
 /// <summary>
-/// Tracks the segments of a log, and finds those that can be deleted. Recovery can start with any segment that records the position of each
-/// group's log, if snapshots cover everything before it.
+/// Tracks the segments of a log, and finds those that can be deleted. The segments before a given segment can be deleted if snapshots
+/// cover all their entries and the given segment records the start position of each Raft group's log.
 /// </summary>
 internal sealed class LogSegments(string directory)
 {
@@ -14,7 +14,7 @@ internal sealed class LogSegments(string directory)
     public void Begin(long number, IEnumerable<KeyValuePair<int, GroupLogState>> tails) =>
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
 
-    /// <summary>Notes that the last segment records the position of each group's log.</summary>
+    /// <summary>Marks the last segment as containing the start position of each group's log.</summary>
     public void MarkLogStart() => _segments[^1].MarkLogStart = true;
 
     public bool LastHasLogStart => _segments[^1].MarkLogStart;

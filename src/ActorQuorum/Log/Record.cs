@@ -11,7 +11,7 @@ internal enum RecordKind
 
     Entry = 2,
 
-    /// <summary>Term, vote and identity.</summary>
+    /// <summary>The Raft hard state, including the term and the vote.</summary>
     State = 3,
 
     /// <summary>Removes the entry at an index and all later entries.</summary>
@@ -20,7 +20,7 @@ internal enum RecordKind
     /// <summary>The node stopped cleanly. Everything before this record was flushed.</summary>
     CleanStop = 5,
 
-    /// <summary>A position in the log: a snapshot covers the entries up to it, or a segment begins there.</summary>
+    /// <summary>A log position at which a snapshot ends or a segment begins. See <see cref="PositionKind"/>.</summary>
     Snapshot = 6,
 }
 

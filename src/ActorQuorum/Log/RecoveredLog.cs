@@ -8,7 +8,7 @@ namespace ActorQuorum.Log;
 internal sealed record RecoveredLog(IReadOnlyDictionary<int, RecoveredGroup> Groups, IReadOnlyList<string> Notes);
 
 /// <summary>The recovered log and state of one group.</summary>
-/// <param name="State">The last term, vote and identity.</param>
+/// <param name="State">The last recorded Raft hard state.</param>
 /// <param name="Entries">All entries after <paramref name="Base"/>, without gaps.</param>
 /// <param name="Base">The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</param>
 internal sealed record RecoveredGroup(HardState State, IReadOnlyList<Entry> Entries, LogPosition Base = default)

@@ -21,7 +21,7 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
 
     private static ReadOnlySpan<byte> Magic => "AQ-WAL\r\n"u8;
 
-    /// <summary>The number is zero-padded, so that file names sort in segment order.</summary>
+    /// <summary>Returns the file name of a segment. The number is zero-padded, so that names sort in segment order.</summary>
     public static string GetFileName(long segment) => segment.ToString("D16", CultureInfo.InvariantCulture) + Suffix;
 
     /// <summary>Returns the segment number from a file name, or null if the file is not a segment.</summary>
@@ -59,7 +59,8 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
         crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[CrcOffset..]);
         if (crc != Crc32C.Append(0, bytes[..CrcOffset]))
             throw new StorageDamagedException(file, 0, "the segment header's checksum does not match");
-        // All versions keep magic, version and checksum at the same offsets, so damage is not mistaken for a newer format.
+        // Check the version only after the checksum, so that damage is not mistaken for a newer format. Every format version must
+        // therefore keep the magic number, the version and the checksum at the same offsets.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version != FormatVersion)
             throw new NewerFormatException(file, 8, $"the log has format {version}, but this release only reads format {FormatVersion}");

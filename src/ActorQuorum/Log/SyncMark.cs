@@ -5,7 +5,9 @@ namespace ActorQuorum.Log;
 /// <summary>Records how much of a segment had been flushed. Every batch header and clean-stop record contains a mark.</summary>
 /// <param name="Segment">The number of the segment.</param>
 /// <param name="SyncedOffset">Everything before this offset was flushed successfully.</param>
-/// <param name="OwnOffset">The offset of the mark itself, which distinguishes it from a copy inside a command's payload.</param>
+/// <param name="OwnOffset">
+/// The offset of the mark itself. It distinguishes a real mark from the same bytes inside a command's payload.
+/// </param>
 internal readonly record struct SyncMark(long Segment, long SyncedOffset, long OwnOffset)
 {
     public void Write(Span<byte> payload)
@@ -30,8 +32,8 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
     }
 
     /// <summary>
-    /// Returns the highest synced offset among the marks after a damaged record, or 0. Record boundaries are unknown past the damage,
-    /// so every offset is tried. Checking the length field first avoids computing a CRC at most offsets.
+    /// Returns the highest synced offset among the marks after a damaged record, or 0. Record boundaries are unknown past the damage, so
+    /// every offset is tried. The length field is checked first, so that few offsets need a CRC computation.
     /// </summary>
     public static long HighestAfter(ReadOnlySpan<byte> segment, int from, uint crc, long number)
     {

@@ -76,7 +76,7 @@ internal sealed partial class WriteAheadLog
     {
         foreach ((int group, GroupLogState tail) in _encodedTails)
         {
-            // The group never wrote anything.
+            // Skip groups that have never written anything.
             if (tail.State.Equals(HardState.Initial))
                 continue;
             _buffer.Add(group, tail.State);

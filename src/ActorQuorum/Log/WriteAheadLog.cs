@@ -25,7 +25,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private long _preallocatedEnd;
     private bool _endsClean;
 
-    /// <summary>Whether a mark follows the last batch.</summary>
+    /// <summary>Whether a <see cref="SyncMark"/> has been written since the last batch.</summary>
     private bool _isMarked;
     private bool _wasReset;
     private bool _isClosed;
@@ -184,7 +184,8 @@ internal sealed partial class WriteAheadLog : ILogStore
         : $"a record of {sizeBytes} bytes exceeds the limit of {_options.MaxRecordBytes}";
 
     /// <summary>
-    /// Writes state, base, truncation and entries in this order, so that every prefix of the records is a valid earlier state.
+    /// Encodes the hard state, the snapshot position, the truncation and the entries, in that order. A crash after any of these records
+    /// then leaves a valid log.
     /// </summary>
     private void Encode(PersistRequest persist)
     {

@@ -3,10 +3,10 @@ namespace ActorQuorum.Log;
 /// <summary>The size limits of a log, and the node that owns it.</summary>
 internal sealed record WriteAheadLogOptions
 {
-    /// <summary>The minimum leaves room for the segment header, a batch header and some records.</summary>
+    /// <summary>The minimum segment size, which leaves room for the segment header, a batch header and a few records.</summary>
     public const long MinSegmentBytes = 256;
 
-    /// <summary>Recovery holds a whole segment in memory, so its size is limited.</summary>
+    /// <summary>The maximum segment size. The limit exists because recovery reads a whole segment into memory.</summary>
     public const long MaxSegmentBytes = 1L << 30;
 
     public const int RecordHardLimitBytes = 256 << 20;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Metrics;
 
-/// <summary>The bucket bounds of duration histograms. They range from the flush of a fast disk to the longest client timeout.</summary>
+/// <summary>The bucket boundaries of duration histograms. They cover everything from a fast fsync to the longest client timeout.</summary>
 internal static class DurationBuckets
 {
     public static ImmutableArray<double> Seconds { get; } =

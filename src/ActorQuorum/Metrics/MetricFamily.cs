@@ -49,7 +49,7 @@ internal sealed class MetricFamily
         }
     }
 
-    /// <summary>Clears observed values before a collection, because the callbacks report all current ones again.</summary>
+    /// <summary>Clears an observable instrument's values before a collection. Its callback then reports the current values.</summary>
     public void BeginCollecting()
     {
         if (!_instrument.IsObservable) return;

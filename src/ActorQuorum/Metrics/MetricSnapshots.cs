@@ -1,6 +1,9 @@
 namespace ActorQuorum.Metrics;
 
-/// <summary>The collected values of an instrument. The name and unit use OpenTelemetry notation, and the bounds ascend.</summary>
+/// <summary>
+/// The collected values of an instrument. The name and unit use OpenTelemetry notation. <c>Bounds</c> holds a histogram's bucket
+/// boundaries in ascending order.
+/// </summary>
 internal sealed record MetricFamilySnapshot(
     string Name, string Unit, string Description, MetricKind Kind, IReadOnlyList<double> Bounds,
     IReadOnlyList<MetricSeriesSnapshot> Series);

@@ -22,7 +22,7 @@ internal sealed class NodeTally
 
     public long SerializableReads { get; set; }
 
-    /// <summary>Summing this over all members counts each request to the cluster exactly once.</summary>
+    /// <summary>The number of requests handled. Each request to the cluster is counted by exactly one member.</summary>
     public long Requests => Proposals + LinearizableReads + SerializableReads + KeepAlives;
 
     public long Leases { get; set; }
@@ -44,7 +44,7 @@ internal sealed class NodeTally
 
     public long Applied { get; set; }
 
-    /// <summary>Updated before the node answers any read that was waiting for this index.</summary>
+    /// <summary>The last applied index. It is updated before the node answers any read that was waiting for that index.</summary>
     public long AppliedIndex
     {
         get => Volatile.Read(ref _appliedIndex);
@@ -61,7 +61,7 @@ internal sealed class NodeTally
     /// <summary>The store size at which the leader starts refusing commands that consume memory.</summary>
     public long StateQuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The revision to compact up to because old versions use too much memory. Zero if there is no need.</summary>
+    /// <summary>The revision to compact up to when old versions use too much memory. Zero if no such compaction is needed.</summary>
     public long SurplusRevision { get; set; }
 
     /// <summary>Whether compacted versions are being removed.</summary>

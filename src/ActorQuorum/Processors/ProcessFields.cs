@@ -22,7 +22,7 @@ internal struct ProcessFields : IWireFields
 
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
-    /// <summary>Names are restricted to characters that need no escaping in a log line.</summary>
+    /// <summary>Whether a processor name is valid. Only characters that need no escaping in a log line are allowed.</summary>
     public static bool IsValidName(ReadOnlySpan<byte> name)
     {
         if (name.Length is 0 or > MaxNameLength) return false;

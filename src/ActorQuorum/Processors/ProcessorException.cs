@@ -2,8 +2,8 @@ namespace ActorQuorum.Processors;
 
 /// <summary>
 /// Thrown by a handler to refuse a command. The command's changes are discarded, and the caller gets the message. The message is part of
-/// the result, so it must be the same on every node. Any other exception also discards the changes, but its message only appears in the
-/// nodes' logs, because it can differ between nodes.
+/// the result, so it must be the same on every node. Any other exception also discards the changes, but is only logged and not returned
+/// to the caller, because its message can differ between nodes.
 /// </summary>
 public sealed class ProcessorException : Exception
 {

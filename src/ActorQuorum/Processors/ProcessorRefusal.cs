@@ -38,7 +38,7 @@ internal static class ProcessorRefusal
     public static Refusal RefusedByHandler(string name, string text) => new(
         FailedCode, $"actorquorum: the processor '{name}' refused: {(text.Length > MaxMessageLength ? text[..MaxMessageLength] : text)}");
 
-    /// <summary>The handler failed. The cause can differ between nodes, so it is only in their logs.</summary>
+    /// <summary>The handler threw an unexpected exception. The details can differ between nodes, so they are only logged.</summary>
     public static Refusal Failed(string name) => new(
         FailedCode, $"actorquorum: the processor '{name}' failed, and its changes were discarded; the log of each node has the error");
 

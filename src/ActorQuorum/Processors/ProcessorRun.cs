@@ -58,8 +58,8 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
         }
         catch (Exception e) when (e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
-            // Running out of memory or stack depends on the machine, so those exceptions must stop the node. A deterministic handler
-            // throws any other exception on every node.
+            // A deterministic handler throws the same exception on every node, so it is safe to refuse the command. Running out of memory
+            // or stack depends on the machine, so those exceptions are not caught and stop the node.
             if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
             if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);
             processors.ReportFailure(name, logIndex, e);

@@ -9,7 +9,9 @@ namespace ActorQuorum.Processors;
 /// </summary>
 public sealed class ProcessorTransaction
 {
-    /// <summary>The maximum number of operations per command. Each read, each write and each key returned by a range counts.</summary>
+    /// <summary>
+    /// The maximum number of operations per command. Each read, each write and each key returned by a range is one operation.
+    /// </summary>
     public const int OperationLimit = 100_000;
 
     /// <summary>The maximum total size of written keys and values.</summary>

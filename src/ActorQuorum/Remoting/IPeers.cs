@@ -11,7 +11,7 @@ internal interface IPeers
     /// <returns>False if the message definitely was not sent.</returns>
     bool Send(RaftMessage message);
 
-    /// <summary>Sends any other message to the actor that handles its kind.</summary>
+    /// <summary>Sends a non-Raft message to the actor that handles its kind.</summary>
     /// <returns>False if the message definitely was not sent.</returns>
     bool Send(MemberId to, PeerMessage message);
 
@@ -38,6 +38,6 @@ internal sealed record PeerLost(MemberId Peer);
 /// <param name="Address">The node's advertised address.</param>
 internal sealed record UnknownPeerConnected(MemberId Peer, PeerAddress Address)
 {
-    /// <summary>The node's start time in Unix milliseconds. Zero outside the constant election.</summary>
+    /// <summary>The node's start time in Unix milliseconds. Only the constant election uses it; a Raft node sends zero.</summary>
     public long BirthMs { get; init; }
 }

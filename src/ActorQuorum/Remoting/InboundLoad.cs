@@ -45,7 +45,7 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
             room = _room.Task;
         }
 
-        // The last message may have been dequeued before _room was set.
+        // Check again, because the last message may have been dequeued before _room was set.
         Interlocked.MemoryBarrier();
         if (HasRoom) Release();
         return room;

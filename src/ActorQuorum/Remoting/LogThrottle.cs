@@ -6,8 +6,8 @@ namespace ActorQuorum.Remoting;
 internal sealed class LogThrottle(TimeProvider time, TimeSpan period)
 {
     /// <summary>
-    /// The number of periods between warnings about a node from another cluster or with an invalid certificate. The node keeps
-    /// reconnecting until an operator fixes its settings, so more frequent warnings would not help.
+    /// The number of periods between warnings about a peer that belongs to another cluster or has an invalid certificate. Such a peer
+    /// keeps reconnecting until an operator fixes its settings, so more frequent warnings would not help.
     /// </summary>
     public const int ForeignPeriods = 60;
 

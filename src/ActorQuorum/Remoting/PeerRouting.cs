@@ -29,7 +29,7 @@ internal static class PeerRouting
 
     /// <summary>
     /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for
-    /// ballots, and for messages that leaders, candidates and new members send repeatedly. All other messages stay short.
+    /// ballots, and for messages that leaders, candidates and new members send repeatedly. Other messages omit both to save space.
     /// </summary>
     public static bool IncludesContact(PeerMessage message) =>
         message is Ballot or Greeting or Consensus { Message: Heartbeat or RequestVote or Introduction };

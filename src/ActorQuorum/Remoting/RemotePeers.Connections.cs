@@ -11,7 +11,7 @@ namespace ActorQuorum.Remoting;
 internal sealed partial class RemotePeers
 {
     /// <summary>
-    /// How often to reconnect to disconnected members. Raft messages also trigger a reconnect, but two followers may exchange none.
+    /// How often to reconnect to disconnected members. Sending a Raft message also reconnects, but followers rarely message each other.
     /// </summary>
     private static readonly TimeSpan s_reconnectPeriod = TimeSpan.FromSeconds(1);
 
@@ -30,14 +30,14 @@ internal sealed partial class RemotePeers
         return true;
     }
 
-    /// <summary>Logs why a message was refused, once per member and reason within a period. All unknown senders count as one.</summary>
+    /// <summary>Logs why a message was refused, at most once per sender and reason in each warning period.</summary>
     public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
     {
         // In the constant election, a restarted node has a new id, so messages addressed to its old id are expected.
         if (refusal.Reason == RefusalKind.NoContact || (refusal.Reason == RefusalKind.WrongReceiver && _options.IsVoting)) return;
         var periods = refusal.Reason == RefusalKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 
-        // An attacker can use a different id in each message.
+        // Throttle all unknown senders together, because an attacker can use a different id in each message.
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
         if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
             _logger.LogWarning("Messages from another node are refused ({Reason}): {Text}", refusal.Reason, refusal.Text);
@@ -85,7 +85,8 @@ internal sealed partial class RemotePeers
 
     private void OnEvent(AssociationEvent change)
     {
-        // If two members connect to each other simultaneously, Akka closes one of the connections. This does not count as a loss.
+        // Ignore inbound connections. If two members connect to each other simultaneously, Akka closes one of the connections, which
+        // must not be reported as a lost peer.
         if (change.IsInbound) return;
         lock (_gate)
         {

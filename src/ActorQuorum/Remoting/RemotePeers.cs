@@ -20,7 +20,7 @@ internal sealed partial class RemotePeers : IPeers
     private readonly LogThrottle _throttle;
     private readonly Lock _gate = new();
 
-    // Akka.Remote reports all connected addresses, including those that do not belong to a member yet.
+    // All addresses that Akka.Remote has reported as connected, including addresses that do not belong to a member yet.
     private readonly HashSet<Address> _connected = [];
 
     private readonly IActorRef _listener;

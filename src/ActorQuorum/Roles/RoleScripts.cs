@@ -83,7 +83,7 @@ internal sealed class RoleScripts
         _latestRole = role;
         if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
 
-        // This script runs even if the role changes again before a thread is free.
+        // The script for this role will run even if the role changes again before the task starts.
         (_isWorking, _lastRunRole) = (true, role);
         _work = Task.Run(() => RunPendingAsync(role));
     }

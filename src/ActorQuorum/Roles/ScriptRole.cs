@@ -4,7 +4,7 @@ namespace ActorQuorum.Roles;
 
 /// <summary>A fencing token: an increasing number that lets external systems reject a former leader.</summary>
 /// <param name="Number">The term in Raft, or the epoch in the constant election.</param>
-/// <param name="Formation">The formation that the epoch belongs to. Null for a Raft term.</param>
+/// <param name="Formation">Identifies the group of nodes within which epochs are comparable. Null for a Raft term.</param>
 internal readonly record struct Fence(long Number, ulong? Formation)
 {
     /// <summary>The environment variables for a script.</summary>
@@ -28,16 +28,16 @@ internal readonly record struct Fence(long Number, ulong? Formation)
 internal sealed record ScriptRole(bool IsLeader, string Leader, Fence Fence)
 {
     /// <summary>
-    /// The fence at the start of this leadership. In the constant election, the fence can increase without a change of leader.
+    /// The fencing token when this node became the leader. In the constant election, the token can increase without a change of leader.
     /// </summary>
     public Fence InitialFence { get; init; } = Fence;
 
     /// <summary>Whether a script must run for this role.</summary>
     /// <param name="before">The role for which a script last ran, or null if no script has run yet.</param>
     /// <remarks>
-    /// A script runs when the node regains leadership, because another node may have been the leader in between and the script
-    /// needs the new fence. No script runs when the fence increases during one leadership, because the old fence is still unique.
-    /// Nor does a script run when a follower's leader changes, or before a new node has learned of a leader.
+    /// A script runs when the node regains leadership, because another node may have been the leader in between and the script needs
+    /// the new fencing token. No script runs when the token increases while the node remains the leader, because no other leader has
+    /// the old token. Nor does a script run when a follower's leader changes, or before a new node has learned of a leader.
     /// </remarks>
     public bool IsChangeFrom(ScriptRole? before) => before is null
         ? IsLeader || Leader.Length > 0

@@ -18,7 +18,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     /// <summary>How long to wait for output after the script exits, because a child process can keep the pipes open.</summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Some processes cannot be killed, for example while they are blocked on faulty hardware.</summary>
+    /// <summary>How long to wait for a killed process to exit. A process that is blocked on faulty hardware may never exit.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(2);
 
     public async Task RunAsync(RoleScript script, ScriptRole role)

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace ActorQuorum.Runtime;
 
 /// <summary>
-/// Delivers a node's answers to its server back to back on the same thread, so that the server can send many of them together.
-/// With 64 clients on two CPUs, this makes reads about 20% faster.
+/// Delivers answers back to back on the same thread, so that the client-facing server can send many responses together. With 64 clients
+/// on two CPUs, this makes reads about 20% faster.
 /// </summary>
 internal sealed class AnswerBatches : IThreadPoolWorkItem
 {

@@ -8,7 +8,7 @@ namespace ActorQuorum.Runtime;
 /// <summary>The answer to an in-process request: a result, a view for the caller to query on its own thread, or an error.</summary>
 internal readonly record struct LocalAnswer(CommandResult? Result, IStateView? View, QuorumException? Error);
 
-/// <summary>A request from a caller in this process. The caller disposes it when it has the answer.</summary>
+/// <summary>A request from a caller in this process. The caller disposes the request after receiving the answer.</summary>
 /// <param name="memory">The budget that a large answer is charged to until the request is disposed.</param>
 /// <param name="open">The open requests of the node.</param>
 /// <param name="batches">Delivers the answer as part of a batch. Null if the caller's continuation might block.</param>

@@ -9,7 +9,7 @@ namespace ActorQuorum.Runtime;
 /// </summary>
 internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 {
-    /// <summary>Answers up to this size are not counted, because the limit on concurrent calls already bounds them.</summary>
+    /// <summary>Answers up to this size are not counted, because the limit on concurrent calls already caps their total size.</summary>
     public const int SmallBytes = 16 << 10;
 
     /// <summary>The overhead of a call, excluding its request and its answer.</summary>
@@ -18,8 +18,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     private const int ReservedShare = 4;
     private const int ShareOfProcess = 4;
 
-    // Arrays of this size or larger go on the large object heap. Dead arrays can pile up there to several times the size of the
-    // live ones before .NET collects them.
+    // Arrays of this size or larger go on the large object heap. Garbage there can grow to several times the size of the live data
+    // before it is collected.
     private const int LargeObjectBytes = 85_000;
     private const int ShareOfOldAnswers = 4;
 
@@ -27,7 +27,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     private long _allocatedBytes;
     private int _collections;
 
-    /// <summary>For nodes without clients.</summary>
+    /// <summary>A budget with no practical limit, for nodes without clients.</summary>
     public static MemoryBudget Unlimited { get; } = new(long.MaxValue / 2);
 
     public long LimitBytes => limitBytes;
@@ -35,7 +35,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public long TakenBytes => Interlocked.Read(ref _takenBytes);
 
     /// <summary>
-    /// The same budget, for the parts of an answer that are copied into the final answer. A part is built only if its copy fits too.
+    /// A view of this budget for partial results that are later copied into the final answer. Each part is charged twice its size, to
+    /// leave room for the copy.
     /// </summary>
     public MemoryBudget ForParts => field ??= new(limitBytes, this) { IsForParts = true };
 
@@ -89,7 +90,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
             {
                 Interlocked.Exchange(ref _allocatedBytes, 0);
 
-                // Batch mode has no background collections, so a collection would pause the process.
+                // Skip this in batch mode, which has no background GC. A collection would pause the process.
                 if (GCSettings.LatencyMode != GCLatencyMode.Batch) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
         }

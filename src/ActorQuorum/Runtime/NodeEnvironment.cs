@@ -41,7 +41,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         var options = services.Options;
         var address = HostAndPort.Parse(identity.Self.PeerAddress);
 
-        // Akka blocks while it starts.
+        // Use the thread pool, because creating an actor system blocks.
         var system = await Task.Run(() => NodeSystem.Create(new()
         {
             Address = address,

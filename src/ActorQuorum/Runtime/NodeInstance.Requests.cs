@@ -119,7 +119,8 @@ internal sealed partial class NodeInstance
     }
 
     /// <summary>
-    /// Records that no instance will follow this one. Later requests fail as stopped, even if the shutdown began as a restart.
+    /// Records that no instance will follow this one. Later requests fail with <see cref="QuorumError.Stopped"/>, even if the shutdown
+    /// began as a restart.
     /// </summary>
     public void MarkAsLast() => _reason = ShutdownReason.Stop;
 

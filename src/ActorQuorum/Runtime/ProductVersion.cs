@@ -4,7 +4,7 @@ namespace ActorQuorum.Runtime;
 
 internal static class ProductVersion
 {
-    /// <summary>The version, for example 1.2.0.</summary>
+    /// <summary>The version without build metadata, for example 1.2.0.</summary>
     public static string Text { get; } = typeof(ProductVersion).Assembly
         .GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 }

@@ -96,8 +96,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Durably renames a complete, flushed snapshot to its final name. If an equally new or newer snapshot already exists, deletes the
-    /// file instead. Returns the newest snapshot.
+    /// Durably renames a complete, flushed snapshot to its final name. If a snapshot with the same or a higher index already exists,
+    /// deletes the temporary file instead. Returns the newest snapshot.
     /// </summary>
     public SnapshotFile Commit(SnapshotHeader header, string tempPath, long sizeBytes)
     {
@@ -193,7 +193,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     private SnapshotFile Read(string path, IStateMachine machine)
     {
-        // The checksums of the blocks are enough here. The hash is for files that were copied from elsewhere.
+        // Verify only the block checksums. The SHA-256 hash is needed only for files that were copied from elsewhere.
         IFile file = Files.Open(path, create: false);
         long sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: false);

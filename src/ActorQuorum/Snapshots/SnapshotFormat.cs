@@ -6,7 +6,7 @@ internal static class SnapshotFormat
     /// <summary>The size of a block's length and CRC.</summary>
     public const int BlockHeaderBytes = 8;
 
-    /// <summary>The block size is limited because a reader holds a whole block in memory to verify it.</summary>
+    /// <summary>The maximum block size. The limit exists because a reader holds a whole block in memory to verify it.</summary>
     public const int MaxBlockBytes = 1 << 20;
 
     public const int BlockBytes = 256 << 10;
@@ -15,7 +15,8 @@ internal static class SnapshotFormat
     public const int TrailerBytes = 16;
 
     /// <summary>
-    /// The file is zero-padded to a multiple of this size before the hash is appended. etcd clients rely on that to detect the hash.
+    /// The file is zero-padded to a multiple of this size before the hash is appended. etcd clients use the resulting file length to
+    /// detect that a hash is present.
     /// </summary>
     public const int Alignment = 512;
 

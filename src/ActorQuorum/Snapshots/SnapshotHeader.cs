@@ -68,7 +68,8 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
             || Crc32C.Append(0, header[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(header[^CrcBytes..]))
             throw new SnapshotDamagedException(path, 0, "the checksum of its header does not match");
 
-        // All versions keep magic, version, length and checksum at the same offsets, so damage is not mistaken for a newer format.
+        // Check the version only after the checksum, so that damage is not mistaken for a newer format. Every format version must
+        // therefore keep the magic number, version and length at the same offsets, and the checksum in the header's last four bytes.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
         if (version != FormatVersion)
             throw new NewerFormatException(

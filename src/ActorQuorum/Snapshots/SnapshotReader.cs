@@ -20,7 +20,10 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     private uint _crc;
     private bool _isAtEnd;
 
-    /// <summary>Takes ownership of the file and verifies its header. Block checksums are verified even if the hash is not.</summary>
+    /// <summary>
+    /// Takes ownership of the file and verifies its header. Block checksums are always verified. The file's SHA-256 hash is verified only
+    /// if <paramref name="withHash"/> is true.
+    /// </summary>
     public SnapshotReader(IFile file, string path, bool withHash)
     {
         (_file, _path) = (file, path);
@@ -122,7 +125,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         return false;
     }
 
-    /// <summary>Closes the file on failure, because the constructor then throws and the caller has no reader to dispose.</summary>
+    /// <summary>Reads the header. Closes the file on failure, because the caller then has no reader to dispose.</summary>
     private static SnapshotHeader ReadHeader(IFile file, string path, out byte[] bytes)
     {
         try

@@ -23,7 +23,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
         _file = file;
         _blockBytes = blockBytes;
 
-        // A new array of this size would go to the large object heap, which only a full collection frees.
+        // Rent the buffer, because a new array of this size would stay on the large object heap until a full garbage collection.
         _block = ArrayPool<byte>.Shared.Rent(SnapshotFormat.BlockHeaderBytes + blockBytes);
         byte[] bytes = header.ToBytes();
         _crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - sizeof(uint)));

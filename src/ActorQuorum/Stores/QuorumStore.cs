@@ -116,7 +116,8 @@ public sealed class QuorumStore
     /// <param name="value">The new value.</param>
     /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
     /// <returns>
-    /// Whether the key was written, and the store's revision. On success, that is the key's new <see cref="StoreEntry.ModRevision"/>.
+    /// Whether the key was written, and the store's revision. On success, the revision is also the key's new
+    /// <see cref="StoreEntry.ModRevision"/>.
     /// </returns>
     /// <exception cref="QuorumException">
     /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
@@ -155,8 +156,8 @@ public sealed class QuorumStore
     /// </remarks>
     /// <param name="range">The range of keys.</param>
     /// <param name="fromRevision">
-    /// The first revision to return. It can be in the future, or in the past if it was not compacted. 0 means all changes after this call.
-    /// To continue from a read without a gap, pass the read's revision + 1. To resume after an error, pass the last revision + 1.
+    /// The first revision to return, or 0 for all changes after this call. Any future or uncompacted past revision is allowed. To
+    /// continue from a read without a gap, pass the read's revision + 1. To resume after an error, pass the last revision received + 1.
     /// </param>
     /// <param name="cancellationToken">Cancels the watch.</param>
     /// <returns>The changes. The sequence never ends, except with an exception.</returns>

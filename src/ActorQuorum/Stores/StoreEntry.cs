@@ -4,7 +4,7 @@ namespace ActorQuorum.Stores;
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
 /// <param name="CreateRevision">The revision at which the key was created.</param>
-/// <param name="ModRevision">The revision of the latest put. <see cref="QuorumStore.CompareAndSetAsync"/> compares it.</param>
+/// <param name="ModRevision">The revision of the latest put. Pass this value to <see cref="QuorumStore.CompareAndSetAsync"/>.</param>
 /// <param name="Version">The number of puts since the key was created, starting at 1.</param>
 public sealed record StoreEntry(Bytes Key, Bytes Value, long CreateRevision, long ModRevision, long Version)
 {

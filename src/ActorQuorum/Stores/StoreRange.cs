@@ -31,7 +31,7 @@ public sealed record StoreRange
     /// <returns>The range. It is empty if <paramref name="end"/> is not greater than <paramref name="first"/>.</returns>
     public static StoreRange Between(Bytes first, Bytes end)
     {
-        // etcd interprets a single zero byte as "no upper bound". Here it is an ordinary key, and no key sorts before it.
+        // etcd would treat an end of one zero byte as "no upper bound". Here it is the lowest possible key, so the range is empty.
         if (EnsureNotEmpty(end).Span.SequenceEqual(s_zero)) return s_empty;
         return new(EnsureNotEmpty(first).Memory, end.Memory);
     }

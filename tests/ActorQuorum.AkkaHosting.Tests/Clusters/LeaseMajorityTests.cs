@@ -5,7 +5,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 
 public sealed class LeaseMajorityTests
 {
-    /// <summary>Other lease implementations fail in this scenario, which shuts down the whole cluster (Akka.Management #3397).</summary>
+    /// <summary>With other lease implementations, this scenario shuts down the whole cluster (Akka.Management #3397).</summary>
     [Fact]
     [Trait("Issue", "16.5")]
     public async Task Exactly_one_side_survives_a_partition_even_if_the_quorum_loses_its_leader_at_the_same_time()

@@ -11,7 +11,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 /// </summary>
 public sealed class SplitClusterTests
 {
-    // The side that loses the lease has a tenth of the time to live to stop its actors before the other side can start them.
+    // The side that loses the lease gets a tenth of the TTL to stop its actors before the other side can start them.
     private static readonly QuorumLeaseOptions s_lease = new() { TimeToLive = TimeSpan.FromSeconds(10) };
 
     [Fact]

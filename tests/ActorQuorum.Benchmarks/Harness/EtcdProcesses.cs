@@ -1,6 +1,6 @@
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>Three members of etcd with its default settings.</summary>
+/// <summary>A three-member etcd cluster with default settings.</summary>
 internal sealed class EtcdProcesses : ThreeProcesses
 {
     private const int ClientBase = 23_200;

@@ -19,7 +19,7 @@ internal sealed class OpenLoop(IEnumerable<string> addresses, int perSecond) : I
     private readonly Endpoint[] _endpoints = [.. addresses.Select(address => new Endpoint(address))];
     private readonly ByteString _value = ByteString.CopyFrom(new byte[100]);
 
-    /// <summary>Sends puts until the work is done, and waits for the last answers.</summary>
+    /// <summary>Sends puts until <paramref name="work"/> completes, then waits for the outstanding responses.</summary>
     public async Task<OpenLoopResult> RunWhileAsync(Task work)
     {
         var inFlight = new List<Task>();

@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>Three processes on loopback with etcd's API.</summary>
+/// <summary>Three processes that serve the etcd API on loopback.</summary>
 internal abstract class ThreeProcesses : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);

@@ -11,7 +11,7 @@ internal sealed class StopTime
     public void SetToNow() => Time = DateTime.Now.TimeOfDay;
 }
 
-/// <summary>Processes of <c>aq vote</c> on loopback.</summary>
+/// <summary>A set of <c>aq vote</c> processes on loopback.</summary>
 internal sealed class VotingProcesses : IDisposable
 {
     private const int BasePort = 23_400;
@@ -34,7 +34,7 @@ internal sealed class VotingProcesses : IDisposable
     }
 }
 
-/// <summary>A process of <c>aq vote</c>, with the times of its log lines.</summary>
+/// <summary>An <c>aq vote</c> process and its timestamped log lines.</summary>
 internal sealed class VotingProcess : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);

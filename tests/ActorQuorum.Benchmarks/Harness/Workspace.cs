@@ -1,6 +1,6 @@
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>A temporary directory next to the program, because the system's temporary directory can be in memory.</summary>
+/// <summary>A temporary directory next to the program, because the system's temporary directory may be a RAM disk.</summary>
 internal sealed class Workspace : IDisposable
 {
     public Workspace() => Directory.CreateDirectory(Path);

@@ -11,7 +11,7 @@ internal static class Candidates
         if (node.Cluster.Members.Length > 1) node.Role.ShouldBe(Role.PreCandidate);
     }
 
-    /// <summary>A candidate whose term and own vote are not durable yet.</summary>
+    /// <summary>Makes the node a candidate. Its term and its vote for itself are not durable yet.</summary>
     public static void MakeCandidate(CoreNode node)
     {
         MakePreCandidate(node);
@@ -22,7 +22,7 @@ internal static class Candidates
         node.Cluster.Drop(m => m.From == node.Id);
     }
 
-    /// <summary>A leader whose first entry is only on its own disk.</summary>
+    /// <summary>Makes the node the leader. Its first entry is durable but not replicated yet.</summary>
     public static void MakeLeader(CoreNode node)
     {
         MakeCandidate(node);
@@ -35,7 +35,7 @@ internal static class Candidates
         node.Cluster.Drop(m => m.From == node.Id);
     }
 
-    /// <summary>A leader whose first entry is committed. All followers have acknowledged it.</summary>
+    /// <summary>Makes the node the leader, and has all followers acknowledge its first entry.</summary>
     public static void MakeSettledLeader(CoreNode node)
     {
         MakeLeader(node);

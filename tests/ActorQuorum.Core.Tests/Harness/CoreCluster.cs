@@ -50,11 +50,11 @@ internal sealed class CoreCluster
 
     public static ulong GetIncarnation(int number) => (ulong)number * 1000;
 
-    /// <summary>A founded cluster. All members have their original data directory and can vote.</summary>
+    /// <summary>Creates a cluster that is already bootstrapped: all members have their original data directory and can vote.</summary>
     public static CoreCluster Of(int members, Func<RaftOptions, RaftOptions>? configure = null) =>
         Of(members, _ => [], configure: configure);
 
-    /// <summary>A founded cluster with the given logs, each specified as a list of entry terms.</summary>
+    /// <summary>Creates a bootstrapped cluster with the given logs, each specified as a list of entry terms.</summary>
     public static CoreCluster Of(
         int members, Func<int, long[]> logTerms, Func<int, long>? term = null, Func<RaftOptions, RaftOptions>? configure = null) =>
         new(members, n => Founded(members, term?.Invoke(n) ?? logTerms(n).Append(0).Max(), logTerms(n)), configure);
@@ -62,7 +62,6 @@ internal sealed class CoreCluster
     public static CoreCluster Fresh(int members, Func<RaftOptions, RaftOptions>? configure = null) =>
         new(members, _ => DurableState.Empty, configure);
 
-    /// <summary>A cluster whose nodes start from the given durable state.</summary>
     public static CoreCluster From(int members, Func<int, DurableState> durable, Func<RaftOptions, RaftOptions>? configure = null) =>
         new(members, durable, configure);
 
@@ -81,7 +80,7 @@ internal sealed class CoreCluster
         return _nodes[number - 1] = new(this, options with { IsJoining = options.IsJoining || isJoining }, durable, content ?? []);
     }
 
-    /// <summary>Starts a node that is not one of the founders, with an empty disk.</summary>
+    /// <summary>Starts an additional node with an empty disk. The node is not part of the initial configuration.</summary>
     public CoreNode Join()
     {
         var number = _nodes.Count + 1;

@@ -80,10 +80,9 @@ internal sealed class CoreNode
     /// <summary>The members for which the core has requested a snapshot, in order.</summary>
     public List<MemberId> Transfers { get; } = [];
 
-    /// <summary>The terms of the entries after the base.</summary>
     public long[] LogTerms => [.. LogEntries.Select(e => e.Term)];
 
-    /// <summary>The entries after the base in the core's memory.</summary>
+    /// <summary>The entries in the core's in-memory log that have not been compacted.</summary>
     public IEnumerable<Entry> LogEntries
     {
         get
@@ -212,7 +211,7 @@ internal sealed class CoreNode
     public CoreNode Restart() => _cluster.Replace(
         this, Durable, Options.Incarnation, [.. Applied.Take((int)Snapshot.Index)], isJoining: Options.IsJoining);
 
-    /// <summary>Restarts the process as a cluster of one with the durable state.</summary>
+    /// <summary>Restarts the process from its durable state as a single-node cluster.</summary>
     public CoreNode MakeSolo() => _cluster.Replace(
         this, ClusterOfOne.Create(Durable, new(Id, Options.Incarnation + 1), new($"n{Id.Value}", "", "")), Options.Incarnation + 1,
         [.. Applied.Take((int)Snapshot.Index)]);
@@ -220,7 +219,9 @@ internal sealed class CoreNode
     /// <summary>Restarts the process with a new, empty disk.</summary>
     public CoreNode Wipe() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1);
 
-    /// <summary>Restarts the process as <c>reset</c> does: with an empty disk, but not as a founder.</summary>
+    /// <summary>
+    /// Restarts the process with an empty disk, as <c>reset</c> does. The node waits to rejoin instead of founding a cluster.
+    /// </summary>
     public CoreNode Reset() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1, isJoining: true);
 }
 

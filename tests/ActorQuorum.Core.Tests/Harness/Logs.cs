@@ -2,7 +2,7 @@ using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Core.Tests.Harness;
 
-/// <summary>Logs in the notation of the Raft paper: the terms of their entries.</summary>
+/// <summary>Creates logs from the notation of the Raft paper, which lists only the term of each entry.</summary>
 internal static class Logs
 {
     public static List<Entry> Of(params long[] terms) => [.. terms.Select((term, i) => CreateEntry(i + 1, term))];

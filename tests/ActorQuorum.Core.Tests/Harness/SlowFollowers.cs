@@ -7,7 +7,8 @@ namespace ActorQuorum.Core.Tests.Harness;
 internal static class SlowFollowers
 {
     /// <summary>
-    /// A leader whose log starts after entry 6. It needs a snapshot for member 3, which has an empty log and is simulated by the test.
+    /// Creates a leader that has compacted its log up to entry 6 and must send a snapshot to member 3. The test plays the role of
+    /// member 3.
     /// </summary>
     public static CoreNode LeaderOfSlowFollower(Func<RaftOptions, RaftOptions>? configure = null)
     {

@@ -26,10 +26,12 @@ internal sealed class Invariants
         cluster.OnInstalled = SnapshotEqualsLog;
     }
 
-    /// <summary>The number of elections. Without any, a schedule proves nothing.</summary>
+    /// <summary>
+    /// The number of terms that had a leader. Tests check this because a run that never elects a leader proves nothing.
+    /// </summary>
     public int Elections => _leaders.Count;
 
-    /// <summary>The highest committed index of all nodes.</summary>
+    /// <summary>The highest index that any node has committed.</summary>
     public long Committed => _committed.Count == 0 ? 0 : _committed.Keys.Last();
 
     /// <summary>The number of committed joint configurations.</summary>
@@ -37,7 +39,7 @@ internal sealed class Invariants
 
     public int InstalledSnapshots { get; private set; }
 
-    /// <summary>A snapshot contains exactly the entries that it replaces.</summary>
+    /// <summary>Checks that an installed snapshot contains exactly the committed entries that it replaces.</summary>
     private void SnapshotEqualsLog(CoreNode node)
     {
         InstalledSnapshots++;
@@ -57,7 +59,7 @@ internal sealed class Invariants
 
     public int ReadsConfirmed { get; private set; }
 
-    /// <summary>A new read must see all entries that are committed now.</summary>
+    /// <summary>Records the highest committed index at the start of a read. The read must be confirmed at that index or later.</summary>
     public void ReadBegins(long requestId) => _readFloors[requestId] = Committed;
 
     /// <summary>Log matching: if two logs have an entry with the same index and term, all earlier entries are equal too.</summary>
@@ -94,7 +96,9 @@ internal sealed class Invariants
         _last[node] = (node.Term, node.CommitIndex, node.Reads.Count, node.RoleChanges.Count, log);
     }
 
-    /// <summary>Election safety, leader append-only, leader completeness.</summary>
+    /// <summary>
+    /// Checks election safety, leader append-only and leader completeness. Returns the leader's log for the next check.
+    /// </summary>
     private Entry[] CheckLeader(CoreNode node, long lastTerm, Entry[] lastLog)
     {
         var self = (node.Id, node.Options.Incarnation);
@@ -119,12 +123,16 @@ internal sealed class Invariants
         return [.. node.LogEntries];
     }
 
-    /// <summary>The first entry of the leader's term. Before it is committed, the log can have several inherited configurations.</summary>
+    /// <summary>
+    /// Returns the index of the first entry in the leader's term. Until that entry is committed, the log may contain several
+    /// uncommitted configurations from earlier terms.
+    /// </summary>
     private static long GetTermStartIndex(CoreNode leader) =>
         leader.LogEntries.FirstOrDefault(e => e.Term == leader.Term)?.Index ?? leader.Core.Log.BaseIndex;
 
     /// <summary>
-    /// Raft §6: a leader has the votes of a majority of each current configuration. This method reads the configurations from the log.
+    /// Raft §6: checks that a new leader won a majority of the votes. Joint consensus requires a majority of both the old and the
+    /// new voters. The voters are read from the log, independently of the core's own bookkeeping.
     /// </summary>
     private static void ElectedByMajority(CoreNode node, RoleChange change)
     {
@@ -142,7 +150,8 @@ internal sealed class Invariants
         voters.Count(v => voted.Contains(v.Id)) * 2 > voters.Count;
 
     /// <summary>
-    /// Raft §6: the voters change only through a joint configuration. A voter with a new data directory is still the same voter.
+    /// Raft §6: checks that the set of voters changes only through joint consensus. Replacing a voter's data directory does not
+    /// count as a change.
     /// </summary>
     private void ConfigurationsFollow(long index, Entry entry)
     {
@@ -182,7 +191,7 @@ internal sealed class Invariants
         }
     }
 
-    /// <summary>State machine safety. Nodes only apply durable entries.</summary>
+    /// <summary>State machine safety: checks that entries are applied in order, and only once they are committed and durable.</summary>
     private void Applied(CoreNode node, Entry entry)
     {
         Check(entry.Index == node.Applied.Count + 1, $"{node.Id} applies {entry.Index} after {node.Applied.Count}");
@@ -192,7 +201,7 @@ internal sealed class Invariants
             $"{node.Id} applies {entry.Index}, which is not durable");
     }
 
-    /// <summary>A message may depend only on durable state.</summary>
+    /// <summary>Checks that the term, vote and entries that a message reports are durable before the message is sent.</summary>
     private void Sent(CoreNode node, RaftMessage message)
     {
         var state = node.State;

@@ -95,7 +95,7 @@ internal sealed partial class Schedule
 
     private IEnumerable<CoreNode> GetMembers(CoreNode leader) => _cluster.Nodes.Where(n => leader.Core.Membership.Find(n.Id) is not null);
 
-    /// <summary>There is a leader, and no membership change is in progress or about to start.</summary>
+    /// <summary>Whether there is exactly one leader, and no membership change is in progress or pending.</summary>
     private bool IsQuiet()
     {
         if (_cluster.Nodes.Where(n => n.Role == Role.Leader).ToList() is not [var leader]) return false;

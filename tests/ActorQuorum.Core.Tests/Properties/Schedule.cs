@@ -10,10 +10,11 @@ internal sealed partial class Schedule
 {
     private const int NetworkLimit = 80;
 
-    // Very old messages would have no effect, so a message can overtake at most this many others.
+    // The maximum number of messages that one message can overtake. Without a limit, most messages would arrive too late to matter.
     private const int ReorderLimit = 12;
 
-    // Comparing all logs after every step takes half of the run time. A mismatch persists long enough to be caught later.
+    // Logs are compared only every few steps, because comparing them after each step would double the run time. A mismatch persists
+    // long enough to be caught.
     private const int StepsBetweenLogChecks = 8;
 
     private readonly CoreCluster _cluster;
@@ -42,7 +43,7 @@ internal sealed partial class Schedule
         }
     }
 
-    /// <summary>Liveness: after the last fault, there is a leader, and all nodes reach the same state.</summary>
+    /// <summary>Ends all faults and checks liveness: a leader must be elected, and all members must reach the same state.</summary>
     public void Heal()
     {
         EndFaults();
@@ -148,7 +149,10 @@ internal sealed partial class Schedule
         node.Read(_requestId);
     }
 
-    /// <summary>Loses at most one disk at a time. No protocol can restore entries after a majority has lost its disks.</summary>
+    /// <summary>
+    /// Wipes the node's disk, or only restarts the node if a lost disk is still being recovered. No protocol can restore entries
+    /// after a majority of the disks is lost.
+    /// </summary>
     private void Wipe(CoreNode node)
     {
         if (CanLoseDisk(node)) node.Wipe();

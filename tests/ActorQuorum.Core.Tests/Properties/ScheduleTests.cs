@@ -14,7 +14,7 @@ public sealed class ScheduleTests
     [Theory]
     [InlineData(3, 80, 1800)]
     [InlineData(5, 40, 2500)]
-    public void A_founded_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
+    public void A_bootstrapped_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
         Check(() => CoreCluster.Of(members), schedules, length, minElections: schedules);
 
     [Theory]

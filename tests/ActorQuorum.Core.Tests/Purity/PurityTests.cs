@@ -26,7 +26,7 @@ public sealed class PurityTests
     [InlineData("N:System.IO")]
     [InlineData("N:System.Net")]
     [InlineData("T:System.Console")]
-    public void The_core_may_not_use(string symbol)
+    public void The_symbol_is_banned_in_the_core(string symbol)
     {
         var line = File.ReadAllLines(Path.Combine(CoreFolder, "BannedSymbols.txt")).SingleOrDefault(l => l.Split(';')[0] == symbol);
         line.ShouldNotBeNull();

@@ -9,7 +9,10 @@ namespace ActorQuorum.Core.Tests.TraceRunner;
 /// </content>
 internal sealed partial class TraceInterpreter
 {
-    /// <summary>Maps each data directory to the founder of its cluster. Directories of the original cluster have no entry.</summary>
+    /// <summary>
+    /// Maps each data directory in a solo cluster to the node that started that cluster. Directories in the original cluster have
+    /// no entry.
+    /// </summary>
     private readonly Dictionary<(MemberId Member, ulong Incarnation), MemberId> _founders = [];
 
     private MemberId GetCluster(CoreNode node) => GetCluster(node.Id, node.Options.Incarnation);

@@ -39,7 +39,7 @@ internal sealed partial class TraceInterpreter
         Turn(node, new ChangeMembers(id, change(numbers)));
     }
 
-    /// <summary>Gives a name to a node that joins later.</summary>
+    /// <summary>Registers a new node under this name. The node stays stopped until the <c>join</c> command starts it.</summary>
     private void Register(string name, MemberId cluster)
     {
         _nodes.AddJoining(name);

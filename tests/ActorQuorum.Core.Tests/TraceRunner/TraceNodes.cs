@@ -100,7 +100,7 @@ internal sealed class TraceNodes
 
     private static bool IsName(string word) => char.IsAsciiLetter(word[0]) && word.All(char.IsAsciiLetterOrDigit);
 
-    /// <summary>The entries of a log. The first one is always the configuration of the founders.</summary>
+    /// <summary>Creates log entries with these terms. The first entry is always the initial configuration.</summary>
     private List<Entry> Entries(long[] terms) =>
     [
         .. terms.Select((term, i) => i == 0

@@ -67,7 +67,7 @@ internal sealed class TraceObserver
         seen.Transfers = node.Transfers.Count;
     }
 
-    /// <summary>The entries in a snapshot are not printed one by one.</summary>
+    /// <summary>Prints one line for an installed snapshot, and skips the entries that the snapshot covers.</summary>
     private void Installed(CoreNode node)
     {
         _report.Headline(_nameOf(node.Id), $"installs the snapshot up to {node.Snapshot.Index}:{node.Snapshot.Term}");

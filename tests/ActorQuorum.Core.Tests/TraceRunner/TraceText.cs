@@ -51,7 +51,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
 
     public string Members(IEnumerable<MemberId> ids) => string.Join(' ', ids.Select(nameOf));
 
-    /// <summary>The changed parts of term, vote and identity.</summary>
+    /// <summary>Formats only the parts of the hard state that have changed.</summary>
     public string State(HardState state, HardState before)
     {
         var words = new List<string>();
@@ -64,7 +64,6 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
     /// <summary>Formats entries, collapsing each run with the same term into a range: <c>1-3:1 4:2</c>.</summary>
     public static string Names(IEnumerable<Entry> entries) => Runs(entries, _ => null);
 
-    /// <summary>The durable state without the vote.</summary>
     public static string Durable(long term, IEnumerable<Entry> entries) => $"term={term} log=({Names(entries)})";
 
     public string Contents(IEnumerable<Entry> entries) => Runs(entries, Content);
@@ -97,7 +96,6 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         _ => entry.Payload.IsEmpty ? null : Encoding.UTF8.GetString(entry.Payload.Span),
     };
 
-    /// <summary>The snapshot of a node, if any, and the entries after the base of its log.</summary>
     public static string Log(SnapshotMetadata snapshot, IEnumerable<Entry> entries) =>
         $"{(snapshot.Index == 0 ? "" : $"snapshot={snapshot.Index}:{snapshot.Term} ")}log=({Names(entries)})";
 
@@ -110,7 +108,10 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
             + (learners.Count == 0 ? "" : $" learners=({string.Join(' ', learners)})");
     }
 
-    /// <summary>Formats a configuration entry. If the members are still the founders, lists only their new incarnations.</summary>
+    /// <summary>
+    /// Formats a configuration entry. If the cluster still has its initial members, lists only the members with a new data
+    /// directory.
+    /// </summary>
     private string Bindings(Membership membership)
     {
         var isFounding = !membership.IsJoint && membership.Members.All(m => m.IsVoter)

@@ -5,7 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting;
 
 /// <summary>
-/// A peer counts as live only if messages flow in both directions. Each beat therefore echoes the last beat from its recipient.
+/// A peer counts as live only if messages flow in both directions. Each heartbeat therefore echoes the last heartbeat received from
+/// that peer.
 /// </summary>
 [Trait("Row", "QC-7")]
 public sealed class AnswerTests

@@ -24,7 +24,7 @@ public sealed class LimitTests
     }
 
     [Fact]
-    public void The_members_of_a_roster_replace_other_known_nodes()
+    public void At_the_limit_roster_members_evict_other_known_nodes()
     {
         var node = Limited();
         foreach (var peer in UnknownPeers(MemberLimit)) node.Handle(new PeerFound(peer));

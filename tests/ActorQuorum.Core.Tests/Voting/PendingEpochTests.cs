@@ -5,8 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting;
 
 /// <summary>
-/// A master stops counting a member that announces itself as free. A node must therefore not announce this while its latest
-/// promise is not yet durable, or two masters could count it.
+/// A master stops counting a member that asks to join another formation. A node must not ask until its latest promise is durable,
+/// or two masters could count the node.
 /// </summary>
 [Trait("Row", "QC-14")]
 public sealed class PendingEpochTests

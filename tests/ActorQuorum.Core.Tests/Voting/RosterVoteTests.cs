@@ -12,7 +12,9 @@ public sealed class RosterVoteTests
     private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
-    /// <summary>A busy master's next beat can be late. If a majority voted for another node meanwhile, it would hand over.</summary>
+    /// <summary>
+    /// A busy master's next heartbeat can be late. If a majority voted for another node in the meantime, the master would hand over.
+    /// </summary>
     [Fact]
     public void A_member_votes_for_the_master_that_sent_it_a_new_roster()
     {

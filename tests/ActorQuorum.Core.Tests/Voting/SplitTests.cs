@@ -69,7 +69,7 @@ public sealed class SplitTests
             && beat.Sequence > node.Beats.First(earlier => earlier.Participation == Participation.Abstaining).Sequence);
     }
 
-    /// <summary>The node under test votes by port and has the lowest one, so it votes for itself.</summary>
+    /// <summary>The node under test votes for the lowest port, which is its own.</summary>
     private static VotingCoreRig Split(string self, OnMinority onMinority = OnMinority.Stop)
     {
         var node = new VotingCoreRig(new() { Self = Member(self, self), Metric = VotingMetric.LowestPort, OnMinority = onMinority });

@@ -23,7 +23,7 @@ public sealed class FailingDiskTests
         (await node.GetAsync("kept")).ShouldBe("value");
         await RestartAsync(cluster, "actorquorum.storage.reserve = 0B");
 
-        // The alarm is stored in the log, so it survives the restart until the node detects free space.
+        // The NOSPACE alarm is stored in the log, so it survives the restart. It is cleared once the node detects free space.
         await Eventually.HoldsAsync(
             "writes work again",
             async () => (await CliProcess.RunAsync("put", "more", "value", "--endpoints", cluster.Endpoints)).ExitCode == 0);

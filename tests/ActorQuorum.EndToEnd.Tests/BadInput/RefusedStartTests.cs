@@ -77,7 +77,7 @@ public sealed class RefusedStartTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_without_TLS_listens_to_other_machines_only_if_configured()
+    public async Task A_node_without_TLS_accepts_remote_connections_only_if_configured()
     {
         var config = Path.Combine(Cluster.Folder, "everywhere.conf");
         var everywhere = Node.PeerAddress.Replace("127.0.0.1", "0.0.0.0", StringComparison.Ordinal);

@@ -70,7 +70,7 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
     [Fact]
     public async Task A_key_lives_as_long_as_its_lease_is_kept_alive()
     {
-        // Long enough for a machine that stalls for a few seconds.
+        // The lease's TTL must outlast a machine stall of a few seconds.
         const int Seconds = 7;
         var lease = await GrantAsync(Seconds);
         await _client.PutAsync(new PutRequest { Key = Bytes("net/alive"), Lease = lease });

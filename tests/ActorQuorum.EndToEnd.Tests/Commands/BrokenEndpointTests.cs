@@ -40,7 +40,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     {
         await using var silent = BrokenServer.Silent();
 
-        // Long enough to connect even on a busy machine. If connecting timed out, the outcome would be known: no effect.
+        // The timeout must allow a busy machine to connect. After a connect timeout, the write would be known to have had no effect.
         const string Timeout = "4s";
         var write = await CliAsync(silent.Address, "put", "k", "v", "--timeout", Timeout);
         write.ExitCode.ShouldBe(4);

@@ -13,7 +13,7 @@ public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Leases_delete_the_same_keys(int seed)
+    public async Task Leases_delete_the_same_keys_as_in_etcd(int seed)
     {
         var random = new Random(seed);
         for (var i = 0; i < 400; i++) await pair.CompareAsync(NextCall(random));

@@ -6,7 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 /// <summary>etcd returns leases and their keys in any order, and the remaining time depends on the moment of the call.</summary>
 internal static class LeaseResponses
 {
-    /// <summary>Sorts an answer, and removes the remaining time of a lease that exists.</summary>
+    /// <summary>Sorts the leases and keys in a response, and clears the remaining TTL of an existing lease.</summary>
     public static void Normalize(IMessage answer)
     {
         if (answer is LeaseLeasesResponse all)

@@ -8,7 +8,7 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 public sealed class WatchCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
 {
     [SkippableFact]
-    public async Task Live_changes_are_the_same()
+    public async Task Live_changes_match_etcd()
     {
         await pair.CompareAsync(Put("w/old", "1"));
         using var watches = new WatchPair(pair);
@@ -28,7 +28,7 @@ public sealed class WatchCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     }
 
     [SkippableFact]
-    public async Task History_is_the_same()
+    public async Task Past_changes_match_etcd()
     {
         await pair.CompareAsync(Put("h/a", "1"));
         var first = pair.Revision;
@@ -51,7 +51,7 @@ public sealed class WatchCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     }
 
     [SkippableFact]
-    public async Task Refused_cancelled_and_compacted_watches_are_the_same()
+    public async Task Refused_cancelled_and_compacted_watches_match_etcd()
     {
         await pair.CompareAsync(Put("c/a", "1"));
         await pair.CompareAsync(Put("c/a", "2"));

@@ -7,7 +7,7 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 public sealed class WatchGatewayTests(EtcdPair pair) : IClassFixture<EtcdPair>
 {
     [SkippableFact]
-    public async Task A_watch_sends_the_same_lines()
+    public async Task A_watch_sends_the_same_lines_as_etcd()
     {
         await pair.CompareAsync(Put("j/a", "1"));
         var first = pair.Revision;

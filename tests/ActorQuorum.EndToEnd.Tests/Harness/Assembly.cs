@@ -1,2 +1,2 @@
-// Each class starts processes that mostly wait. With more than two classes at once, elections would time out.
+// Runs at most two test classes in parallel. Each class starts several processes, and more load would make elections time out.
 [assembly: CollectionBehavior(MaxParallelThreads = 2)]

@@ -28,7 +28,8 @@ internal sealed class BrokenServer : IAsyncDisposable
     public static BrokenServer Silent() => new((client, stop) => ForwardAsync(client, null, null, stop));
 
     /// <summary>
-    /// Forwards everything to a node. A request with this path reaches the node, but the client's connection is closed first.
+    /// Creates a proxy to a node. When a request for <paramref name="path"/> arrives, the proxy closes the client's connection and then
+    /// forwards the request.
     /// </summary>
     public static BrokenServer CuttingAfter(string path, string nodeAddress)
     {

@@ -54,7 +54,7 @@ internal sealed class CliProcess : IAsyncDisposable
     public static string? Find(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         .Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists);
 
-    /// <summary>Starts another program of this solution in a folder.</summary>
+    /// <summary>Starts another program from this solution, with <paramref name="folder"/> as its working directory.</summary>
     public static CliProcess StartLibrary(string name, string folder, params IEnumerable<string> arguments)
     {
         var start = StartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, name + ".dll"), .. arguments]);

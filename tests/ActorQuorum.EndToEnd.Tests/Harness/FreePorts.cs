@@ -35,7 +35,7 @@ internal static class FreePorts
         throw new InvalidOperationException("No free ports on loopback.");
     }
 
-    /// <summary>A free UDP port that no other test has.</summary>
+    /// <summary>Returns a free UDP port that no other test uses.</summary>
     public static int Broadcast()
     {
         lock (s_lock)

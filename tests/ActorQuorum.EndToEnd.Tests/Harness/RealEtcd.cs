@@ -3,7 +3,6 @@ namespace ActorQuorum.EndToEnd.Tests.Harness;
 /// <summary>A real etcd with one member and an empty data directory, on this machine.</summary>
 internal sealed class RealEtcd : IAsyncDisposable
 {
-    /// <summary>The reason for skipping a test if etcd is not installed.</summary>
     public const string SkipReason = "etcd (Debian: etcd-server) is not installed, so there are no answers to compare.";
 
     private static readonly string? Program = CliProcess.Find("etcd");

@@ -25,7 +25,7 @@ internal sealed class RealNode : IAsyncDisposable
 
     public required string DataDirectory { get; init; }
 
-    /// <summary>The maximum number of files that its process can open; null for the default.</summary>
+    /// <summary>The open file limit of the node's process; null for the default.</summary>
     public int? OpenFiles { get; set; }
 
     /// <summary>TLS for the client of this node; null for plain connections.</summary>

@@ -1,6 +1,6 @@
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
-/// <summary>A temporary directory next to the tests, because the system's temporary directory can be in memory.</summary>
+/// <summary>A temporary directory next to the tests, because the system's temporary directory may be a RAM disk.</summary>
 internal sealed class ScratchFolder : IDisposable
 {
     public ScratchFolder() => Directory.CreateDirectory(Path);

@@ -1,6 +1,6 @@
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
-/// <summary>Executable files that record when they run. Their directory has a space in its name.</summary>
+/// <summary>Creates scripts that record each of their runs. The script directory has a space in its name.</summary>
 internal sealed class Scripts : IDisposable
 {
     private readonly ScratchFolder _scratch = new();

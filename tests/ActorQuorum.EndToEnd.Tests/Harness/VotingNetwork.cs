@@ -15,8 +15,8 @@ internal sealed class VotingNetwork : IAsyncDisposable
     public const string Lost = "4s";
 
     /// <summary>
-    /// The first node has no peers to discover. Later nodes need enough time to find it before they elect themselves, even on a busy
-    /// machine.
+    /// The first node's discovery window is short because it has no peers to discover. Later nodes need enough time to find the first
+    /// node before they elect themselves, even on a busy machine.
     /// </summary>
     private const string FirstWindow = "700ms";
     private const string LaterWindow = "5s";
@@ -68,7 +68,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
     }
 }
 
-/// <summary>A process of <c>aq vote</c>.</summary>
+/// <summary>An <c>aq vote</c> process.</summary>
 internal sealed record VotingMember(string Name, CliProcess Process)
 {
     /// <summary>Waits until the node reports the given master.</summary>

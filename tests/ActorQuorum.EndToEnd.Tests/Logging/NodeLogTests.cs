@@ -86,7 +86,7 @@ public sealed class NodeLogTests : IDisposable
     }
 
     [Fact]
-    public void A_new_file_is_private_and_an_operator_can_share_it()
+    public void A_new_log_file_is_private_and_an_existing_file_keeps_its_permissions()
     {
         if (OperatingSystem.IsWindows()) return;
         const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;

@@ -73,7 +73,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
         _patroni!.Kill();
         if (PostgresId() is { } postgres) Signals.Send(postgres, Signals.Kill);
 
-        // PostgreSQL writes to Patroni's output, so this waits for both.
+        // PostgreSQL inherits Patroni's output pipes, so this call waits for both processes.
         return _patroni.WaitForExitAsync();
     }
 

@@ -3,7 +3,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Roles;
 
-/// <summary>The settings <c>roles { }</c> of <c>aq run</c>.</summary>
+/// <summary>Tests the <c>roles { }</c> section with <c>aq run</c>.</summary>
 [Trait("Row", "QC-9")]
 public sealed class RoleScriptTests
 {
@@ -54,7 +54,7 @@ public sealed class RoleScriptTests
     }
 
     [SkippableFact]
-    public async Task A_failed_leader_runs_on_follower()
+    public async Task A_leader_that_fails_runs_the_follower_script()
     {
         using var scripts = new Scripts();
         await using var cluster = new RealCluster(

@@ -9,7 +9,7 @@ namespace ActorQuorum.EndToEnd.Tests.Transactions;
 public sealed class TxnScriptTests
 {
     [Fact]
-    public void Three_parts_are_read()
+    public void The_compare_success_and_failure_sections_are_parsed()
     {
         var txn = Read("""
             value("a") = "x y"

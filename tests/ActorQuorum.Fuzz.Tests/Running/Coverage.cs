@@ -11,7 +11,9 @@ internal sealed unsafe class Coverage
     private const int TableBytes = 1 << 16;
     private readonly ulong* _table = (ulong*)NativeMemory.AllocZeroed(TableBytes);
 
-    /// <summary>The bitwise OR of all counts so far. A branch also counts as new if it runs much more often than before.</summary>
+    /// <summary>
+    /// The bitwise OR of each branch's hit counts so far. A known branch is treated as new if it runs much more often than before.
+    /// </summary>
     private readonly ulong[] _seen = new ulong[TableBytes / sizeof(ulong)];
 
     /// <summary>Prepares the table. Must be called before any decoder runs.</summary>
@@ -19,10 +21,10 @@ internal sealed unsafe class Coverage
 
     public int Branches => MemoryMarshal.AsBytes<ulong>(_seen).ToArray().Count(counts => counts != 0);
 
-    /// <summary>Forgets the branches of all inputs.</summary>
+    /// <summary>Clears the coverage accumulated over all inputs.</summary>
     public void Restart() => Array.Clear(_seen);
 
-    /// <summary>Forgets the branches of the last input.</summary>
+    /// <summary>Clears the hit counts of the last input.</summary>
     public void Clear()
     {
         new Span<ulong>(_table, _seen.Length).Clear();

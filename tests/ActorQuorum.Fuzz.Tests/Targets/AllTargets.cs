@@ -2,7 +2,6 @@ using ActorQuorum.Fuzz.Tests.Running;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 
-/// <summary>All decoders of untrusted input.</summary>
 internal static class AllTargets
 {
     public static IReadOnlyList<FuzzTarget> List { get; } =

@@ -28,7 +28,7 @@ internal static class ClientTargets
     private static readonly AuthTokens s_tokens = new(TimeProvider.System);
     private static readonly AuthState s_users = StoreTargets.NewStore(withUsers: true).Auth;
 
-    /// <summary>The first byte chooses the method.</summary>
+    /// <summary>The first input byte selects the API method.</summary>
     public static FuzzTarget Documents { get; } = new("JSON gateway", [.. DocumentSamples()], static bytes =>
     {
         if (bytes.Length == 0) return;

@@ -101,7 +101,7 @@ internal static class FileTargets
         }
     }
 
-    /// <summary>Sets the checksums of the head and of all blocks (docs/storage.md).</summary>
+    /// <summary>Sets the checksums of the header and of all blocks (docs/storage.md).</summary>
     private static void RepairSnapshot(byte[] bytes)
     {
         if (bytes.Length < SnapshotHeader.FixedBytes) return;

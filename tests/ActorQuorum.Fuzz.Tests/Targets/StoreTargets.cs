@@ -93,7 +93,7 @@ internal static class StoreTargets
         return store;
     }
 
-    /// <summary>The first byte decides whether there are users.</summary>
+    /// <summary>The first byte of each sample selects a store with or without users.</summary>
     private static IEnumerable<byte[]> CommandSamples()
     {
         var users = NewStore(withUsers: true).Auth.Users;

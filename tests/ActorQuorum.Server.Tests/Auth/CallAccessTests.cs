@@ -48,7 +48,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [InlineData("/etcdserverpb.Cluster/MemberRemove", "", "")]
     [InlineData("/etcdserverpb.KV/Range", "", "")]
     [InlineData("/etcdserverpb.Watch/Watch", "", "")]
-    public async Task A_call_needs_root_unless_its_service_checks_it(string method, string anonymous, string user)
+    public async Task A_call_needs_root_unless_its_service_checks_permissions_itself(string method, string anonymous, string user)
     {
         (Check(method, null, "")).ShouldBe("", "authentication is disabled");
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });

@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Tests.Clients;
 [Trait("Issue", "16.4")]
 public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
 {
-    // Long enough for a machine that stalls for a few seconds.
+    // The TTL must outlast a machine stall of a few seconds.
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan s_longerThanTimeToLive = TimeSpan.FromSeconds(10);
 

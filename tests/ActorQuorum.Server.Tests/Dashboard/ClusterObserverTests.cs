@@ -73,7 +73,7 @@ public sealed class ClusterObserverTests
         Observe(s_noLeader, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
 
     [Fact]
-    public void An_alarm_comes_first_with_its_remedy()
+    public void An_alarm_is_listed_first_and_includes_its_remedy()
     {
         var alarms = new AlarmSet([], [new(AlarmType.Nospace, 2)]);
         var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), Up(2), Down(3)], alarms), _now);

@@ -50,7 +50,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task The_members_have_https_addresses_for_clients()
+    public async Task Client_facing_URLs_use_https()
     {
         await using var rig = await TlsServerRig.OpenAsync();
         using var grpc = rig.Grpc();
@@ -154,7 +154,7 @@ public sealed class ClientTlsTests
         (await plain.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
         (await json.GetAsync("/version")).Status.ShouldBe(200);
 
-        // Other members may not use TLS yet.
+        // The URLs stay http, because other members might not use TLS yet.
         var members = (await secured.CallAsync(ServerRig.MemberList, new MemberListRequest())).Read(MemberListResponse.Parser).Members;
         members.ShouldAllBe(member => member.ClientURLs.Single().StartsWith("http://", StringComparison.Ordinal));
     }

@@ -100,7 +100,7 @@ public sealed class SharedPortTests
     }
 
     [Fact]
-    public async Task GRPC_over_HTTP_1_is_not_found()
+    public async Task A_gRPC_call_over_HTTP_1_returns_not_found()
     {
         await using var rig = await ServerRig.OpenAsync();
         using var json = new JsonClient(rig.Server.Address);

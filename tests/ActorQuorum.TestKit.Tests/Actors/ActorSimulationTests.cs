@@ -8,8 +8,8 @@ public sealed class ActorSimulationTests
     private readonly ActorSimulation _simulation = new(seed: 7);
 
     /// <summary>
-    /// The expected hash was computed by another process. This matters because string hash codes, and therefore the order of
-    /// Akka's child actors, differ between processes.
+    /// The hard-coded hash comes from an earlier test run, so this test compares two processes. String hash codes differ between
+    /// processes and affect the order of Akka's child actors, but they must not affect the trace.
     /// </summary>
     [Fact]
     public void A_seed_gives_the_same_trace_in_every_process()
@@ -31,7 +31,7 @@ public sealed class ActorSimulationTests
         });
         var failure = Should.Throw<SimulationFailedException>(() => _simulation.RunFor(10 * s_second));
         failure.Seed.ShouldBe(7);
-        failure.Message.ShouldStartWith("seed 7, after 3 s: no longer holds: () => total < 3");
+        failure.Message.ShouldStartWith("seed 7, after 3 s: invariant violated: () => total < 3");
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class ActorSimulationTests
     }
 
     [Fact]
-    public void An_async_handler_that_waits_for_real_time_is_reported() =>
+    public void An_async_handler_that_awaits_a_real_delay_is_reported() =>
         GetActorError(actor => actor.OnAsync<string>(_ => Task.Delay(Timeout.Infinite)))
             .ShouldContain("akka://one/user/actor waits for a task in an async handler");
 
@@ -115,7 +115,7 @@ public sealed class ActorSimulationTests
             .ShouldContain("no system named nowhere");
 
     [Fact]
-    public void Names_and_paths_are_checked()
+    public void Duplicate_system_names_and_invalid_paths_are_rejected()
     {
         _simulation.Start("one", _ => { });
         Should.Throw<ArgumentException>(() => _simulation.Start("one", _ => { })).Message.ShouldContain("already started");
@@ -130,7 +130,10 @@ public sealed class ActorSimulationTests
         return GetError(() => _simulation.RunUntil(() => false));
     }
 
-    /// <summary>Two systems with many children that answer, fail, and stop with their parents.</summary>
+    /// <summary>
+    /// Runs two systems that exchange messages through child actors, and returns the trace hash. The parent actors eventually
+    /// throw, which makes Akka stop all their children.
+    /// </summary>
     private static ulong ComputeTraceHash(long seed)
     {
         var simulation = new ActorSimulation(seed) { LostPerThousand = 100 };

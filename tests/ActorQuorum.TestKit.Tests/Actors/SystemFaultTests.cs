@@ -94,7 +94,7 @@ public sealed class SystemFaultTests
     }
 
     [Fact]
-    public void A_reply_to_an_actor_of_the_crashed_process_does_not_reach_its_successor()
+    public void A_reply_to_a_request_sent_before_a_restart_is_not_delivered()
     {
         _simulation.Start("two", system => system.ActorOf(Scripted.That(actor =>
             actor.On<string>(text => actor.Cell.System.Scheduler.ScheduleTellOnce(s_second, actor.From, text, actor.Me))), "echo"));

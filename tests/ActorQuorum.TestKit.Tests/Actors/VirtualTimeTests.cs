@@ -92,7 +92,7 @@ public sealed class VirtualTimeTests
     }
 
     [Fact]
-    public void An_async_handler_can_wait_for_virtual_time_another_actor_and_an_answer()
+    public void An_async_handler_can_await_a_virtual_delay_a_task_and_an_Ask()
     {
         var completion = new TaskCompletionSource<string>();
         _simulation.Start("other", system => system.ActorOf(Scripted.That(actor =>

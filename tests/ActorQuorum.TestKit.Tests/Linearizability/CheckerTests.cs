@@ -49,7 +49,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Many_lost_writes_do_not_multiply_the_orders(bool areSomeRead)
+    public void Many_unanswered_writes_do_not_make_the_search_exponential(bool areSomeRead)
     {
         var lost = Enumerable.Range(0, 60).Select(i => new Operation<RegisterInput, RegisterOutput>(i, RegisterInput.Write(i), i));
         var history = lost.ToList();
@@ -69,7 +69,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Many_concurrent_readers_do_not_multiply_the_orders()
+    public void Many_concurrent_reads_do_not_make_the_search_exponential()
     {
         var history = new List<Operation<RegisterInput, RegisterOutput>> { new(0, RegisterInput.Write(1), RegisterOutput.Done, 0, 100) };
         for (var i = 0; i < 200; i++) history.Add(new(1 + i, RegisterInput.Read, RegisterOutput.Read(i % 2 == 0 ? null : 1), 1, 99));
@@ -81,7 +81,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData(10, true)]
     [InlineData(11, false)]
-    public void Operations_that_end_and_start_at_the_same_time_overlap(long callOfTheRead, bool isLinearizable)
+    public void Two_operations_overlap_if_one_starts_exactly_when_the_other_returns(long callOfTheRead, bool isLinearizable)
     {
         Operation<RegisterInput, RegisterOutput>[] history =
         [

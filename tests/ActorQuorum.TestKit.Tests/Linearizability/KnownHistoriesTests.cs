@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Tests.Linearizability.Histories;
 
 namespace ActorQuorum.TestKit.Tests.Linearizability;
 
-/// <summary>Histories small enough to verify by hand.</summary>
+/// <summary>Histories small enough to verify by hand. A "lost" operation is one whose client never received an answer.</summary>
 public sealed class KnownHistoriesTests
 {
     [Theory]

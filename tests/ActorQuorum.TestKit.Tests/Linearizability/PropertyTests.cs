@@ -7,7 +7,7 @@ using FsCheck.Fluent;
 
 namespace ActorQuorum.TestKit.Tests.Linearizability;
 
-/// <summary>Compares the checker with a correct register, and with a slow checker that tries all orders.</summary>
+/// <summary>Tests the checker on histories from a correct register, and compares its verdicts with a brute-force search.</summary>
 public sealed class PropertyTests
 {
     private static readonly RegisterModel Model = new();
@@ -50,7 +50,7 @@ public sealed class PropertyTests
     [Theory]
     [InlineData(6, 20, 20)]
     [InlineData(8, 40, 40)]
-    public void The_prefix_is_the_shortest(int operations, int time, int lostPercent)
+    public void A_counterexample_is_the_shortest_prefix_that_cannot_be_linearized(int operations, int time, int lostPercent)
     {
         var later = 0;
         Check(RandomHistories.Operations(operations, time, 3, lostPercent), 1500, generated =>
@@ -82,7 +82,7 @@ public sealed class PropertyTests
         Prop.ForAll(generated, property).Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(2026, 11));
 
     /// <summary>
-    /// Checks the order that was found: it contains all answered operations once, respects their times, and matches the model.
+    /// Checks that the linearization contains each answered operation once, respects real-time order and is legal in the model.
     /// </summary>
     private static void ShouldExplain(
         IReadOnlyList<PlacedOperation<RegisterInput, RegisterOutput>> order, List<Operation<RegisterInput, RegisterOutput>> history)

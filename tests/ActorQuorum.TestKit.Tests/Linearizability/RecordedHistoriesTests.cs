@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Tests.Linearizability;
 /// <summary>Histories of etcd and another key-value store, with known verdicts.</summary>
 public sealed class RecordedHistoriesTests
 {
-    /// <summary>Far more steps than any of these histories needs, yet still well under a second.</summary>
+    /// <summary>The step limit. It is far more than any of these histories needs, but a search reaches it in under a second.</summary>
     private const long MaxSteps = 1_000_000;
 
     public static TheoryData<string, string> Verdicts()
@@ -39,7 +39,7 @@ public sealed class RecordedHistoriesTests
     [InlineData("etcd_029.log")]
     [InlineData("kv-c10-ok.txt")]
     [InlineData("kv-c01-bad.txt")]
-    public void Every_call_is_read(string file)
+    public void The_parser_reads_every_call_and_answer(string file)
     {
         Skip.If(RecordedHistories.Folder is null, "The recorded histories are not on this machine.");
         var path = Path.Combine(RecordedHistories.Folder, file);

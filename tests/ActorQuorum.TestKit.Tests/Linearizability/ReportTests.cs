@@ -32,7 +32,7 @@ public sealed class ReportTests
     }
 
     [Fact]
-    public void A_linearizable_history_as_text() => Check("0 write 1; 0 ok").ToString().ShouldBe("The history is linearizable.");
+    public void A_success_is_formatted_as_text() => Check("0 write 1; 0 ok").ToString().ShouldBe("The history is linearizable.");
 
     [Fact]
     public void The_earliest_failure_of_all_keys_is_shown()
@@ -44,7 +44,7 @@ public sealed class ReportTests
     }
 
     [Fact]
-    public void The_last_return_can_exclude_another_operation()
+    public void The_last_return_can_make_another_operation_impossible_to_linearize()
     {
         var counterexample = Check("0 write 1; 0 ok; 1 cas 1 2; 2 read; 2 = 2; 1 no").Counterexample.ShouldNotBeNull();
         counterexample.Last.Text.ShouldBe("cas 1 to 2 → unchanged");
@@ -73,7 +73,7 @@ public sealed class ReportTests
         page.Descendants().Count(e => e.Name.LocalName == "circle").ShouldBe(3);
     }
 
-    /// <summary>The line of each order goes through the bar of each operation, from left to right.</summary>
+    /// <summary>The line for each partial linearization passes through the bars of its operations from left to right.</summary>
     [Fact]
     public void Points_lie_on_their_bars_in_order()
     {

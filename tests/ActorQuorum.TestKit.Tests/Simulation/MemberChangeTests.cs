@@ -45,7 +45,7 @@ public sealed class MemberChangeTests
     [Fact]
     public void The_checker_detects_a_write_that_was_lost_after_a_node_joined()
     {
-        // Some seeds overwrite all old values before they are read again.
+        // Try several seeds, because in some runs every value written before the join is overwritten before it is read.
         var (history, read) = Enumerable.Range(200, 30)
             .Select(seed => FindReadOfOldValue((ulong)seed))
             .First(found => found.Read is not null);

@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>Each command of a processor is applied once on all nodes or on none.</summary>
+/// <summary>Each processor command is either applied exactly once on every node or not applied at all.</summary>
 [Trait("Row", "CO-2")]
 public sealed class ProcessorTests
 {

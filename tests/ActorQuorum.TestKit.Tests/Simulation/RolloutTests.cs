@@ -5,7 +5,10 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>If any member lacks a processor, its commands are rejected before they are logged, so that no node has to stop.</summary>
+/// <summary>
+/// If any member lacks a processor, commands for that processor are rejected before they reach the log, so that no node has to
+/// stop.
+/// </summary>
 [Trait("Row", "CO-2")]
 public sealed class RolloutTests
 {
@@ -38,7 +41,7 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void A_stopped_member_delays_no_command_and_cannot_return_with_an_old_build()
+    public void A_stopped_member_does_not_block_commands_and_cannot_rejoin_with_an_old_build()
     {
         var cluster = Cluster(4);
         var leader = cluster.RunUntilLeader();
@@ -58,7 +61,7 @@ public sealed class RolloutTests
         cluster.RunFor(s_heartbeatRoundTrip);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("the others are a majority");
 
-        // Now its log has the entry, so it does not even start.
+        // The node's log now contains the command, so the old build refuses to start.
         Should.Throw<IOException>(() => cluster.Restart(stoppedNode)).Message.ShouldContain("the processor 'new' (entry ");
         RestartWithBuild(cluster, stoppedNode, "new");
         Settle(cluster);
@@ -66,7 +69,7 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void An_isolated_member_delays_no_command_after_an_election_timeout()
+    public void An_isolated_member_stops_blocking_commands_after_an_election_timeout()
     {
         var cluster = Cluster(5);
         var leader = cluster.RunUntilLeader();
@@ -191,7 +194,7 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void A_learner_counts_because_it_applies_commands_too()
+    public void A_command_is_rejected_if_a_learner_lacks_its_processor()
     {
         var cluster = Cluster(10);
         var leader = cluster.RunUntilLeader();

@@ -21,7 +21,7 @@ public sealed class SimulatedFaultTests
     }
 
     [Fact]
-    public void A_dropped_kind_of_message_does_not_arrive()
+    public void Messages_that_match_a_drop_rule_do_not_arrive()
     {
         var (cluster, leader, _) = StartThreeNodes(seed: 2);
         cluster.Drop(message => message.Kind == "AppendEntries");
@@ -54,7 +54,7 @@ public sealed class SimulatedFaultTests
     }
 
     [Fact]
-    public void A_slow_disk_delays_only_acknowledgements()
+    public void A_slow_disk_delays_writes_but_not_reads_or_heartbeats()
     {
         var (cluster, leader, _) = StartThreeNodes(seed: 5);
         Write(cluster, leader);

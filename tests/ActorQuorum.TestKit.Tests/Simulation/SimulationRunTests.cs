@@ -6,7 +6,6 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class SimulationRunTests
 {
-    /// <summary>The first seeds of every batch. Some of them have found a bug.</summary>
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 30).Select(seed => (ulong)seed)];
 
     [Theory]

@@ -246,7 +246,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_full_disk_stops_the_transfer_but_not_the_node()
+    public void A_full_disk_prevents_a_snapshot_but_does_not_stop_the_node()
     {
         var cluster = Cluster(seed: 8, entries: 100);
         Fill(cluster, 80, valueBytes: 1000);

@@ -58,7 +58,7 @@ public sealed class SoloAndResetTests
         soloNode.Content.Count.ShouldBe(6);
     }
 
-    /// <summary>The log of the node has an entry that its old cluster never committed. The new cluster commits it.</summary>
+    /// <summary>The node's log has an entry that the old cluster never committed. The solo cluster commits that entry.</summary>
     [Fact]
     public void A_solo_node_commits_its_uncommitted_entries()
     {
@@ -97,7 +97,7 @@ public sealed class SoloAndResetTests
         cluster.Restart(soloNode);
         cluster.RunFor(TimeSpan.FromSeconds(2));
 
-        // Without a leader, nodes send messages to all known members.
+        // Force an election in both clusters, because a node without a leader sends messages to all members that it knows.
         cluster.Crash(soloNode);
         cluster.Restart(soloNode);
         var leader = cluster.Leader!;
@@ -135,7 +135,7 @@ public sealed class SoloAndResetTests
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]
-    public void A_reset_node_neither_votes_nor_counts_until_the_cluster_has_accepted_it(ulong seed, bool snapshots)
+    public void A_reset_node_does_not_count_toward_a_quorum_until_the_cluster_has_accepted_it(ulong seed, bool snapshots)
     {
         var (cluster, node) = CreateClusterWithStoppedNode(seed, snapshots);
         var before = node.Node.Incarnation;
@@ -163,7 +163,7 @@ public sealed class SoloAndResetTests
     }
 
     [Fact]
-    public void A_solo_node_returns_after_a_reset_with_the_data_of_its_cluster()
+    public void A_reset_solo_node_rejoins_its_old_cluster_and_receives_its_data()
     {
         var (cluster, node) = CreateClusterWithStoppedNode(seed: 7, snapshots: true);
         var soloNode = cluster.MakeSolo(node.Node);

@@ -228,7 +228,7 @@ public sealed class NodeActorTests
         _node.Storage.ShouldBe([ApplyMore.Instance]);
     }
 
-    /// <summary>The transport already handles the node as an unknown peer.</summary>
+    /// <summary>The transport already tracks the sender as an unknown peer.</summary>
     [Fact]
     public void An_unknown_peer_is_not_registered_as_a_member()
     {

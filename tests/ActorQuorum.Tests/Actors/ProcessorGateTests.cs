@@ -77,7 +77,7 @@ public sealed class ProcessorGateTests
     }
 
     [Fact]
-    public void A_command_continues_when_a_silent_member_no_longer_counts()
+    public void A_waiting_command_is_proposed_once_a_silent_member_times_out()
     {
         _node.Turn(NodeRig.Self);
         var (request, _) = _node.Enqueue("known");

@@ -52,7 +52,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void Members_without_a_hash_prove_nothing()
+    public void Members_that_report_no_hash_do_not_affect_the_verdict()
     {
         Evaluate(7, null, null).IsUndecided.ShouldBeFalse();
         Evaluate(null, null, null).IsDisputed.ShouldBeFalse();

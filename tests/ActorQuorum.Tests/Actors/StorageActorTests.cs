@@ -37,7 +37,7 @@ public sealed class StorageActorTests
         _rig.Election.OfType<Applied>().Last().Index.ShouldBe(4);
     }
 
-    /// <summary>A small transaction can have a large answer. A thousand of them in one batch must not need gigabytes.</summary>
+    /// <summary>A small transaction can have a large answer. A batch of a thousand such transactions must not need gigabytes.</summary>
     [Fact]
     public void The_next_answers_are_computed_after_the_previous_ones_were_sent()
     {
@@ -51,7 +51,7 @@ public sealed class StorageActorTests
         backlogs.Max().ShouldBeLessThanOrEqualTo(5, "4 MiB and one small entry");
     }
 
-    /// <summary>A lease can have hundreds of thousands of keys. The leader must send heartbeats while they are deleted.</summary>
+    /// <summary>Revoking a lease can delete hundreds of thousands of keys. The leader must keep sending heartbeats meanwhile.</summary>
     [Fact]
     public void Other_messages_are_processed_while_a_command_deletes_many_keys()
     {
@@ -122,7 +122,7 @@ public sealed class StorageActorTests
     {
         private long _sent;
 
-        /// <summary>The number of applied entries at each pause.</summary>
+        /// <summary>The number of applied entries at each <see cref="ApplyPaused"/> message.</summary>
         public List<long> Pauses { get; init; } = [];
 
         protected override void OnReceive(object message)

@@ -49,7 +49,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void Only_root_compacts_calls_processors_and_changes_users()
+    public void Only_root_can_compact_or_call_processors_or_change_users()
     {
         var alice = _rig.Add("alice", (KeyAccess.ReadWrite, "\0", "\0"));
         foreach (var kind in new[] { CommandKind.Compact, CommandKind.Process, CommandKind.Auth, (CommandKind)200 })
@@ -158,7 +158,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void An_invalid_request_gets_its_own_error()
+    public void An_invalid_request_gets_a_validation_error_instead_of_a_permission_error()
     {
         var alice = _rig.Add("alice", (KeyAccess.Read, "a", ""));
         Error(_rig.Apply(CommandKind.Put, new PutRequest(), alice)).ShouldBe("3 etcdserver: key is not provided");

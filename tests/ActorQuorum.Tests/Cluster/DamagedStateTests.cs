@@ -118,7 +118,7 @@ public sealed class DamagedStateTests
     }
 
     [Fact]
-    public void The_last_member_of_a_disputed_cluster_serves_again()
+    public void A_corruption_alarm_is_cleared_when_one_of_two_disagreeing_members_is_removed()
     {
         _cluster = Start(2);
         Fill();

@@ -70,7 +70,7 @@ public sealed class NodeSystemTests
         await Eventually.ShouldBeAsync(() => threads.All(thread => !thread.IsAlive), "the threads exit");
     }
 
-    /// <summary>In the worst case, the whole window is queued before the first byte is sent.</summary>
+    /// <summary>In the worst case, all in-flight appends are queued before the first byte is sent.</summary>
     [Theory]
     [InlineData(64, 8)]
     [InlineData(1, 100)]

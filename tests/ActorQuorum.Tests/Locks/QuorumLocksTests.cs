@@ -40,7 +40,9 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         held.Lost.IsCancellationRequested.ShouldBeFalse();
     }
 
-    /// <summary>The remaining time is then -1 ms, which equals <see cref="Timeout.InfiniteTimeSpan"/>.</summary>
+    /// <summary>
+    /// One millisecond past the deadline, the remaining time is -1 ms, which equals <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// </summary>
     [Fact]
     public async Task A_wait_that_is_exceeded_by_one_millisecond_times_out()
     {
@@ -185,7 +187,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         await using var next = (await waiting.InTime()).ShouldNotBeNull();
     }
 
-    /// <summary>Otherwise a request for an Akka.Coordination lease would be refused even though the lease is free.</summary>
+    /// <summary>If the waiter counted as the holder, a request for a free Akka.Coordination lease would be refused.</summary>
     [Fact]
     public async Task A_waiter_that_has_not_noticed_the_release_does_not_count_as_the_holder()
     {

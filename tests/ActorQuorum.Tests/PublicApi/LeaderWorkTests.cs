@@ -89,7 +89,7 @@ public sealed class LeaderWorkTests
         await work.InTime();
     }
 
-    /// <summary>The terms of each new cluster start at 1.</summary>
+    /// <summary>Terms restart at 1 in each new cluster, so a node can be the leader twice with the same term number.</summary>
     [Fact]
     [Trait("Issue", "16.3")]
     public async Task Work_starts_even_if_the_node_was_leader_of_another_cluster_in_the_same_term()

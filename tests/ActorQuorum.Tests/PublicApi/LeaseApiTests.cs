@@ -44,7 +44,7 @@ public sealed class LeaseApiTests : IAsyncLifetime
     [Fact]
     public async Task A_lease_that_is_not_renewed_expires_with_its_keys()
     {
-        // Long enough for the write below.
+        // The TTL must outlast the write below.
         var id = await Leases.GrantAsync(TimeSpan.FromSeconds(4)).InTime();
         await _follower.Store.PutAsync("a", "1", lease: id).InTime();
         await Eventually.ShouldBeAsync(() => _follower.Status.Revision == 3, "the lease expires");

@@ -25,7 +25,9 @@ public sealed class RepairTests
         node.Completion.IsCompleted.ShouldBeFalse();
     }
 
-    /// <summary>After going solo, a node belongs to a different cluster than the configured one, which may still exist.</summary>
+    /// <summary>
+    /// A node that has gone solo no longer belongs to its configured cluster, although that cluster may still be running.
+    /// </summary>
     [Fact]
     public async Task A_repaired_node_stays_in_the_cluster_that_it_formed_alone()
     {

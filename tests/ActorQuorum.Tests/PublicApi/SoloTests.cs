@@ -101,7 +101,7 @@ public sealed class SoloTests
 
     [Fact]
     [Trait("Row", "RP-3")]
-    public async Task Counters_continue_and_gauges_show_the_new_instance()
+    public async Task After_going_solo_counters_keep_their_totals_and_gauges_show_the_new_state()
     {
         await using var cluster = await DiskCluster.StartAsync(1);
         var node = await cluster.LeaderAsync();

@@ -20,7 +20,7 @@ internal sealed class TestNetwork
     /// <summary>The <c>akka { }</c> section of a node in this network.</summary>
     public Config Settings => InMemoryTransport.Settings(_name, typeof(TestTransport));
 
-    /// <summary>Runs before a node listens.</summary>
+    /// <summary>A callback that runs before a node starts listening.</summary>
     public Func<Task> BeforeListen { get; set; } = () => Task.CompletedTask;
 
     /// <summary>Breaks the connection from one node to another. The opposite direction keeps working.</summary>

@@ -17,7 +17,7 @@ public class PeerGateTests
     };
 
     [Fact]
-    public void A_member_is_accepted_with_and_without_its_contact()
+    public void A_member_is_accepted_with_and_without_contact_details()
     {
         PeerGate.Validate(Self, Good, isKnown: true).ShouldBeNull();
         PeerGate.Validate(Self, Good with { Contact = null }, isKnown: true).ShouldBeNull();

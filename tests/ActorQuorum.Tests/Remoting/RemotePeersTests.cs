@@ -181,7 +181,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         one.Warnings.ShouldHaveSingleItem().ShouldContain("(NotAMember)");
     }
 
-    /// <summary>A node that knows no leader answers unknown nodes, so each of them costs memory and a connection.</summary>
+    /// <summary>A leaderless node replies to unknown peers, so each unknown peer costs memory and a connection.</summary>
     [Fact]
     public void Only_a_few_of_ten_thousand_unknown_peers_are_remembered()
     {

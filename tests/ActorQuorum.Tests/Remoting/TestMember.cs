@@ -15,7 +15,7 @@ internal sealed class TestMember
 
     private readonly string _dialedHost;
 
-    // The member is configured with host. The other members may dial it by a different host name.
+    // The host parameter is the member's configured host name. Other members may dial it by a different name.
     public TestMember(
         NodeSystems systems, ulong id, int port = 0, Func<PeerOptions, PeerOptions>? change = null, string host = "127.0.0.1",
         string? dialedHost = null, string akka = "")

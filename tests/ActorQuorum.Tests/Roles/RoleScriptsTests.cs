@@ -19,7 +19,7 @@ public sealed class RoleScriptsTests
     public RoleScriptsTests() => _scripts = new("n1", new("up", "/up"), new("down", "/down"), RunAsync, _log);
 
     [Fact]
-    public async Task A_new_leader_runs_on_leader_and_a_former_leader_runs_on_follower()
+    public async Task A_new_leader_runs_the_leader_script_and_a_former_leader_runs_the_follower_script()
     {
         await ReportAllAsync(Follower("n2", 1), Leader(2), Follower("n2", 3), Leader(4));
         _started.ShouldBe(["down n2 1", "up n1 2", "down n2 3", "up n1 4"]);
@@ -140,7 +140,7 @@ public sealed class RoleScriptsTests
     }
 
     [Fact]
-    public async Task A_stopping_leader_runs_on_follower()
+    public async Task A_stopping_leader_runs_the_follower_script()
     {
         await ReportAllAsync(Leader(7));
         await _scripts.StopAsync().InTime();

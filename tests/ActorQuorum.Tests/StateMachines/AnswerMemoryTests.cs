@@ -67,7 +67,7 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public void The_parts_of_an_answer_count_until_it_is_complete()
+    public void The_parts_of_an_answer_count_against_the_budget_until_the_answer_is_complete()
     {
         var query = Command.Encode(CommandKind.Txn, Do(Get("a0"), Get("a1")));
         _store.View.Query(query).Error.ShouldBe(
@@ -90,7 +90,7 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public async Task An_answer_counts_until_its_caller_has_it()
+    public async Task An_answer_counts_against_the_budget_until_its_caller_receives_it()
     {
         var result = _store.Apply(1, PutAndRead("a0"));
         var first = new LocalRequest(_memory, new(), null);
@@ -116,7 +116,7 @@ public sealed class AnswerMemoryTests
 
     [Fact]
     [Trait("Issue", "15.5")]
-    public void Old_answers_are_collected_before_they_outgrow_the_memory_in_use()
+    public void Old_answers_are_garbage_collected_before_they_outgrow_the_live_heap()
     {
         // With a large live heap, the GC on its own would let several times as much garbage accumulate.
         const int AnswerBytes = 1 << 20;

@@ -153,7 +153,7 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
-    public void Any_damage_causes_the_same_exception()
+    public void Damaged_data_throws_only_SnapshotDamagedException()
     {
         var whole = StateStream.Of(CreateStore(300)).Bytes;
         var random = new System.Random(7);

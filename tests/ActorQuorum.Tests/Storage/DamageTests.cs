@@ -92,7 +92,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void After_a_mark_any_flipped_bit_before_it_is_refused()
+    public void Any_flipped_bit_before_an_explicit_sync_mark_is_refused()
     {
         var rig = LogRig.FourBatches(mark: true);
         var whole = rig.Disk.Bytes(FirstSegment);

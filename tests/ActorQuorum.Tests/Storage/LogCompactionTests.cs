@@ -165,7 +165,7 @@ public sealed class LogCompactionTests
     }
 
     [Fact]
-    public void A_group_without_records_is_missing_after_a_start_with_a_later_segment()
+    public void A_group_without_records_is_not_recovered_from_a_log_with_several_segments()
     {
         using (WriteAheadLog log = Open(out _))
         {

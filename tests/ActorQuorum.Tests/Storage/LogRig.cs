@@ -48,7 +48,7 @@ internal sealed class LogRig
         log.Flush();
         if (mark)
         {
-            // The second call has nothing to mark.
+            // The second call must do nothing, because no records follow the first mark.
             log.WriteSyncMark();
             log.WriteSyncMark();
             log.Flush();

@@ -106,7 +106,9 @@ internal sealed class NodeStorageRig
         Storage.Log.TakeTrimJob()?.Invoke();
     }
 
-    /// <summary>Installs a snapshot from a leader. Without <paramref name="isReset"/>, the next start must reset the log.</summary>
+    /// <summary>
+    /// Installs a snapshot from a leader. If <paramref name="isReset"/> is false, resetting the log is left to the next startup.
+    /// </summary>
     public void Receive(long index, bool isReset)
     {
         var leader = new KeyValueStore();

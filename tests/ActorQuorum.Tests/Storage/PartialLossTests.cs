@@ -102,7 +102,7 @@ public sealed class PartialLossTests
     }
 
     [Fact]
-    public void The_identity_decides_which_of_two_eras_is_used()
+    public void The_identity_file_decides_which_of_two_eras_is_used()
     {
         SimulatedDisk disk = CreateDisk();
         var before = disk.Image();

@@ -87,7 +87,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void The_mark_of_the_next_batch_covers_all_recovered_records()
+    public void The_sync_mark_of_the_next_batch_covers_all_recovered_records()
     {
         LogRig rig = LogRig.FourBatches();
         byte[] before = rig.Disk.Bytes(LogRig.GetPath(1));
@@ -262,7 +262,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void A_failed_flush_is_final()
+    public void The_log_is_unusable_after_a_failed_flush()
     {
         var disk = new SimulatedDisk(1);
         using WriteAheadLog log = LogRig.Open(disk, out _);
@@ -278,7 +278,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
-    public void A_failed_write_is_final()
+    public void The_log_is_unusable_after_a_failed_write()
     {
         var disk = new SimulatedDisk(1);
         using WriteAheadLog log = LogRig.Open(disk, out _);

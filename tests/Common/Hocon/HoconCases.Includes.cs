@@ -2,7 +2,7 @@ namespace ActorQuorum.Tests.Configuration;
 
 public static partial class HoconCases
 {
-    /// <summary>Texts that include files.</summary>
+    /// <summary>Cases with include directives.</summary>
     public static IReadOnlyList<HoconCase> Includes { get; } =
     [
         new("Include semantics: merging", "An include is replaced by the fields of its file",

@@ -79,8 +79,8 @@ internal static class DebugCommand
     }
 
     /// <summary>
-    /// Looks for the member among the configured endpoints. One of them may be its admin address, which the member list does not
-    /// include.
+    /// Tries each configured endpoint until the target member responds. This finds a member that serves dumps only at its admin
+    /// address, which is not in the member list.
     /// </summary>
     private static async Task<NodeDump?> FindDumpAsync(EtcdClient etcd, Target target)
     {

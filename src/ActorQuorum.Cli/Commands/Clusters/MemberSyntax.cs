@@ -6,7 +6,7 @@ using ActorQuorum.KeyValues.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary>Parses members on the command line.</summary>
+/// <summary>Parses the command-line arguments that specify members.</summary>
 internal static class MemberSyntax
 {
     private const string Scheme = "http://";

@@ -130,7 +130,7 @@ internal static class StatusCommand
         json.WriteStrings("errors", status.Errors);
     }));
 
-    /// <summary>The version of ActorQuorum, or of another server with etcd's API.</summary>
+    /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>
     private static string Version(StatusResponse status) =>
         status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
 

@@ -38,7 +38,7 @@ internal static class KeyCommands
         var valueOnly = new Option<bool>("--print-value-only") { Description = "Print only the values (plain output only)." };
         var command = new DocumentedCommand(
             "get",
-            "Prints keys and their values, one per line, or nothing if there are none. The result includes all acknowledged writes.",
+            "Prints each matching key on one line and its value on the next. The result includes all acknowledged writes.",
             "aq get greeting",
             "aq get greeting --print-value-only",
             "aq get user/ --prefix -o table",

@@ -22,7 +22,7 @@ internal static class TxnCommand
         var (space, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "txn",
-            "Executes requests atomically: one list if all comparisons are true, otherwise another.",
+            "Atomically executes the success requests if all comparisons are true, and the failure requests otherwise.",
             "aq txn            # prompts for each part",
             "aq txn transfer.txt",
             "printf 'version(\"lock\") = \"0\"\\n\\nput lock me\\n\\nget lock\\n' | aq txn")

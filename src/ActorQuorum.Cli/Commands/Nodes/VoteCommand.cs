@@ -152,7 +152,7 @@ internal static class VoteCommand
 
         Akka = CreateTlsConfig(parsed),
 
-        // The command must also work without certificates. The node then logs a warning.
+        // Allow unencrypted peer connections if no certificate is specified. The node logs a warning in that case.
         HasInsecurePeers = parsed.GetValue(Certificate) is null,
         Election = Defaults.Election with
         {
@@ -161,7 +161,7 @@ internal static class VoteCommand
             DiscoveryWindow = DiscoveryWindow.GetValue(parsed),
             Lost = Lost.GetValue(parsed),
 
-            // Scale with --lost, so that the old master still stops acting before a new master can start.
+            // Scale with --lost, so that an isolated master always steps down before the other nodes can replace it.
             StopActing = Defaults.Election.StopActing * (Lost.GetValue(parsed) / Defaults.Election.Lost),
         },
     };
@@ -186,7 +186,7 @@ internal static class VoteCommand
     private static string Quote(string path) =>
         $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    /// <summary>Returns the scripts after checking them. Errors use the names of the command-line options.</summary>
+    /// <summary>Validates the role scripts here, so that errors refer to command-line options instead of configuration keys.</summary>
     private static RoleOptions CreateRoleOptions(ParseResult parsed)
     {
         try

@@ -13,7 +13,7 @@ internal sealed class SessionOptions
 
     public Task<LeaseSession> StartAsync(ParseResult parsed, ClientOptions client, string subject)
     {
-        // Only the wait for the lock itself can take longer than --timeout.
+        // Cap each client's timeout at --timeout. The infinite timeout used to wait for the lock is negative, so it is not capped.
         var limit = client.Timeout(parsed);
         return LeaseSession.StartAsync(
             timeout => client.Connect(parsed, timeout < limit ? timeout : limit), _timeToLive.GetValue(parsed), subject);

@@ -82,7 +82,7 @@ internal static class BenchCommand
         return command;
     }
 
-    /// <summary>Runs the benchmark. Ctrl-C ends the measurement early, and a second one ends the process.</summary>
+    /// <summary>Runs the benchmark. The first Ctrl-C ends the measurement early, and a second Ctrl-C terminates the process.</summary>
     private static async Task<LoadResult> RunAsync(LoadPlan plan)
     {
         using var stop = new CancellationTokenSource();

@@ -2,7 +2,7 @@ namespace ActorQuorum.Cli.Commands.Tools;
 
 /// <summary>
 /// Creates shell completion scripts. Each script gets its suggestions from this program through System.CommandLine's [suggest]
-/// directive. It omits the first word of the line, so that completion also works for an alias.
+/// directive. The scripts strip the program name from the command line, so that completion also works for an alias.
 /// </summary>
 internal static class CompletionScript
 {

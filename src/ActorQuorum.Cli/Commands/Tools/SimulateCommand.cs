@@ -212,7 +212,7 @@ internal static class SimulateCommand
         Console.WriteLine("To see it in the browser, add --view.");
     }
 
-    /// <summary>Writes a diagram of the clients' history, because a diagram shows an impossible order better than text.</summary>
+    /// <summary>Writes an HTML diagram of the client history if that history is not linearizable.</summary>
     private static void WriteHistoryDiagram(SimulationRun run, ulong seed)
     {
         if (run.Linearizability is not { IsLinearizable: false } verdict) return;

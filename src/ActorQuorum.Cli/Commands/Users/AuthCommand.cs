@@ -35,8 +35,8 @@ internal static class AuthCommand
         BuildStatus(),
     };
 
-    /// <summary>Adds the client options to a command, and prints the line that the change returns.</summary>
-    /// <remarks>The change must prompt for any passwords before it connects, because connecting starts the timeout.</remarks>
+    /// <summary>Adds the client options to a command, and an action that runs <paramref name="change"/> and prints its result.</summary>
+    /// <remarks>The callback must prompt for any passwords before it connects, because connecting starts the timeout.</remarks>
     public static DocumentedCommand WithChangeAction(DocumentedCommand command, Func<ParseResult, Func<EtcdClient>, Task<string>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);
@@ -52,7 +52,7 @@ internal static class AuthCommand
         return command;
     }
 
-    /// <summary>Adds the client options to a command, and prints the names that it finds.</summary>
+    /// <summary>Adds the client options to a command, and an action that prints the names from <paramref name="list"/>.</summary>
     public static DocumentedCommand WithListAction(
         DocumentedCommand command, string column, Func<EtcdClient, Task<IEnumerable<string>>> list)
     {

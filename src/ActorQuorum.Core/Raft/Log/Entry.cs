@@ -20,7 +20,7 @@ internal enum EntryKind
 /// <param name="Payload">The bytes of the command. They must never change.</param>
 internal sealed record Entry(long Index, long Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>The number of bytes added for each entry when the size of a batch is computed.</summary>
+    /// <summary>The per-entry overhead that counts toward size limits, in addition to the payload.</summary>
     public const int OverheadBytes = 32;
 
     public int SizeBytes => OverheadBytes + Payload.Length;

@@ -6,8 +6,8 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <summary>State that must be durable before a dependent message is sent (Raft figure 2, "persistent state").</summary>
 /// <param name="Term">The latest known term.</param>
 /// <param name="Vote">The member that this node voted for in <paramref name="Term"/>, or none.</param>
-/// <param name="Proven">Whether this incarnation can vote and counts for quorums (docs/deviations.md, "Identity").</param>
-/// <param name="Founding">The founding members and their incarnations; empty until this node has prepared or learned the list.</param>
+/// <param name="Proven">Whether this node can vote, because the cluster has accepted its data directory (docs/deviations.md).</param>
+/// <param name="Founding">The founding members and the ids of their data directories; empty until this node knows all of them.</param>
 internal sealed record HardState(long Term, MemberId Vote, bool Proven, ImmutableArray<Voter> Founding)
 {
     public static HardState Initial { get; } = new(0, MemberId.None, false, []);

@@ -8,7 +8,7 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <param name="IsReset">Whether the whole log is removed, including later entries, because a snapshot from the leader replaces it.</param>
 internal sealed record LogBase(long Index, long Term, bool IsReset);
 
-/// <summary>One turn's changes to the persistent state, and the messages that must wait until those changes are durable.</summary>
+/// <summary>A batch of changes to the persistent state, and the messages that must wait until those changes are durable.</summary>
 /// <param name="Group">The Raft group.</param>
 /// <param name="State">The new term, vote and identity; null if unchanged.</param>
 /// <param name="TruncateFrom">The first index to remove before <paramref name="Entries"/> are appended, or zero to remove nothing.</param>

@@ -5,7 +5,7 @@ namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
 /// The core's in-memory log. It tracks which entries are durable and which have not been submitted to storage yet.
-/// Entries up to the base have been replaced by a snapshot (Raft §7), so they are committed.
+/// Entries up to <see cref="BaseIndex"/> are committed and have been replaced by a snapshot (Raft §7).
 /// </summary>
 internal sealed class RaftLog
 {
@@ -61,7 +61,7 @@ internal sealed class RaftLog
     /// </summary>
     public bool Matches(long index, long term) => index < BaseIndex || (index <= LastIndex && TermAt(index) == term);
 
-    /// <summary>Raft §5.4.1: the log with the later last term is more up to date. If the terms are equal, the longer log is.</summary>
+    /// <summary>Whether a candidate's log is at least as up to date as this log (Raft §5.4.1).</summary>
     public bool IsUpToDate(long lastIndex, long lastTerm) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
 
     /// <summary>
@@ -147,7 +147,7 @@ internal sealed class RaftLog
     /// </summary>
     public ImmutableArray<Entry> Slice(long from, long last, long sizeBytes)
     {
-        // Followers without a backlog need the same entries in the same turn, so they share one array.
+        // Reuse the previous slice if possible, because all up-to-date followers are sent the same entries.
         if (_lastSlice.From == from && _lastSlice.Last == last && _lastSlice.SizeBytes == sizeBytes && IsCurrent(_lastSlice.Entries))
             return _lastSlice.Entries;
         var count = 0;

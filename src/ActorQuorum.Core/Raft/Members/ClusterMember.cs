@@ -2,7 +2,7 @@ namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>A member as recorded in a configuration: its role, data directory and addresses.</summary>
 /// <param name="Id">The member's id.</param>
-/// <param name="Incarnation">The incarnation of its data directory; zero if it is not bound to one yet.</param>
+/// <param name="Incarnation">The number that identifies the member's data directory; zero until the cluster has recorded it.</param>
 internal sealed record ClusterMember(MemberId Id, ulong Incarnation)
 {
     /// <summary>Whether the member is a voter. During joint consensus, this refers to C_new.</summary>

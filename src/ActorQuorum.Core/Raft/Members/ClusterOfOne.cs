@@ -14,7 +14,7 @@ internal static class ClusterOfOne
     /// and commits an entry in its own term, which also commits all earlier entries (§5.4.2).
     /// </summary>
     /// <param name="current">The current content of the disk.</param>
-    /// <param name="self">The member with a new incarnation, because its old messages belong to another cluster.</param>
+    /// <param name="self">The member. It needs a new incarnation, because the previous incarnation belongs to the old cluster.</param>
     /// <param name="contact">The member's name and addresses.</param>
     public static DurableState Create(DurableState current, Voter self, MemberContact contact)
     {

@@ -8,7 +8,7 @@ namespace ActorQuorum.Core.Raft.Members;
 /// <param name="Client">The address for clients, as <c>host:port</c>; empty if unknown.</param>
 internal sealed record MemberContact(string Name, string Peer, string Client)
 {
-    /// <summary>The maximum size of each string in UTF-8.</summary>
+    /// <summary>The maximum length of the name and of each address, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 255;
 
     public static MemberContact Unknown { get; } = new("", "", "");

@@ -8,7 +8,7 @@ namespace ActorQuorum.Core.Raft.Members;
 /// </summary>
 internal sealed class Membership
 {
-    /// <summary>The limit includes learners.</summary>
+    /// <summary>The maximum number of voters and learners combined.</summary>
     public const int MaxMembers = 64;
 
     /// <summary>Creates a membership of <paramref name="voters"/>, which must be in ascending order of their ids.</summary>
@@ -39,10 +39,10 @@ internal sealed class Membership
 
     public IEnumerable<ClusterMember> Learners => Members.Where(member => member.IsLearner);
 
-    /// <summary>Whether two configurations are in force (C_old,new).</summary>
+    /// <summary>Whether the cluster is in joint consensus (C_old,new).</summary>
     public bool IsJoint => !Outgoing.IsEmpty;
 
-    /// <summary>Creates a membership of voters that are not bound to a data directory yet.</summary>
+    /// <summary>Creates a membership of voters whose <see cref="Voter.Incarnation"/> is not known yet.</summary>
     public static Membership Unbound(ImmutableArray<MemberId> members) => new([.. members.Select(id => new Voter(id, 0))]);
 
     public ClusterMember? Find(MemberId id)
@@ -55,7 +55,7 @@ internal sealed class Membership
 
     public bool IsVoter(MemberId id) => Find(id) is { IsLearner: false };
 
-    /// <summary>Returns the incarnation that the member is bound to, or zero.</summary>
+    /// <summary>Returns the <see cref="Voter.Incarnation"/> recorded for the member, or zero.</summary>
     public ulong GetIncarnation(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
@@ -102,7 +102,7 @@ internal sealed class Membership
     }
 
     /// <summary>
-    /// Whether the members for which <paramref name="predicate"/> is true are a majority of all voters, including unproven ones.
+    /// Whether <paramref name="predicate"/> is true for a majority of the voters. The total includes voters that cannot vote yet.
     /// </summary>
     private static bool IsMajority(ImmutableArray<Voter> voters, Func<MemberId, bool> predicate)
     {

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// Encodes and decodes configurations. The original format is a list of (id, incarnation) pairs, and is used if there is nothing else
-/// to store. The newer format starts with a zero, which is never a valid id, followed by a version number.
+/// Encodes and decodes configurations. The original format is a list of (id, incarnation) pairs, and is still used when those pairs
+/// describe the whole configuration. The newer format starts with a zero, which is never a valid id, followed by a version number.
 /// </summary>
 internal static class MembershipEncoding
 {

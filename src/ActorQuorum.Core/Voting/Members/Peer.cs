@@ -22,7 +22,7 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 
     public TimeSpan HeardAt { get; set; } = Never;
 
-    /// <summary>The send time of this node's latest beat that the peer has acknowledged.</summary>
+    /// <summary>When this node sent the most recent <see cref="Beat"/> that the peer has acknowledged.</summary>
     public TimeSpan AnsweredAt { get; set; } = Never;
 
     /// <summary>Like <see cref="AnsweredAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>

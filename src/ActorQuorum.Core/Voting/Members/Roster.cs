@@ -22,8 +22,8 @@ internal sealed record RosterEntry(VotingMember Member, long Since)
 }
 
 /// <summary>
-/// The members of a formation that count for a majority, live or lost. Only an acting master changes the roster. During a change, a
-/// decision needs a majority of both the old and the new members (Raft §6), so that any two majorities overlap.
+/// The members of a formation (<see cref="FormationId"/>) that count toward a majority, whether live or lost. Only an acting master
+/// changes the roster. Changes use joint consensus (Raft §6): a decision needs a majority of both the old and the new members.
 /// </summary>
 /// <param name="Stamp">The version of the roster.</param>
 /// <param name="Members">The members, in ascending order of their ids.</param>

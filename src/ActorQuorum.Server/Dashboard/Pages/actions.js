@@ -3,7 +3,7 @@ import {ApiError, call, fromBase64, stream} from './api.js';
 import {confirm, element} from './dom.js';
 import {explain, isDenied} from './errors.js';
 
-/** Makes a member the leader. Only the leader can do this, so the pages of other nodes link to its page. */
+/** Transfers leadership to a member. If this node is not the leader, the dialog links to the leader's page instead. */
 export function handOver(member, leader, isHere) {
   const name = memberName(member);
   if (!isHere) {

@@ -66,7 +66,7 @@ export function toBase64(value) {
   return btoa(binary);
 }
 
-/** A missing field decodes to an empty array. */
+/** Decodes base64 to bytes. An omitted JSON field (undefined) decodes to an empty array. */
 export function fromBase64(text) {
   return Uint8Array.from(atob(text ?? ''), character => character.charCodeAt(0));
 }
@@ -132,7 +132,7 @@ async function* createLines(body) {
   }
 }
 
-/** Runs a call. If it needs a user, asks for a login and runs it again. */
+/** Runs a call. If it requires authentication, prompts the user to log in and retries. */
 async function withUser(run) {
   for (;;) {
     const token = sessionStorage.getItem(tokenName);

@@ -52,7 +52,7 @@ export function open(root) {
     }
   }
 
-  // A hidden page needs no data, and browsers permit only six connections to a server.
+  // Stream only while the tab is visible, because browsers allow only six connections per server.
   function followIfVisible() {
     stop?.abort();
     stop = null;
@@ -69,7 +69,7 @@ export function open(root) {
   };
 }
 
-/** Reads about one overview per second. A timeout is needed, because the stream does not fail if the node's machine dies. */
+/** Reads about one overview per second. Times out on silence, because the stream just hangs if the node's machine crashes. */
 async function readOverviews(onOverview, signal) {
   const silence = new AbortController();
   let timer = 0;
@@ -104,7 +104,7 @@ function act({action, id}, overview) {
 
 const part = name => element('section', {class: name});
 
-/** Screen readers read each new headline, but not the numbers below it, which change every second. */
+/** Only the headline is a live region, so that screen readers do not announce the numbers that change every second. */
 const headline = (mood, text) => element('h1', {class: mood, 'aria-live': 'polite'}, text);
 
 function renderHealth(overview) {
@@ -196,7 +196,7 @@ function renderRow(member, overview) {
       element('button', {'data-action': 'remove', 'data-id': member.id}, 'Remove')));
 }
 
-/** Links to the page of another node. Nodes without a client address have none. */
+/** Returns a link to a member's page, or only its name if it has no client address. */
 function linkTo(member) {
   const name = memberName(member);
   return member.client ? element('a', {href: memberPageUrl(member)}, name) : name;

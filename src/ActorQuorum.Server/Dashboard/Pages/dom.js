@@ -3,7 +3,7 @@
 /**
  * Creates an element: element('button', {class: 'primary', onclick: save}, 'Save').
  * An attribute that is null or false is left out. Children are strings, numbers, nodes or lists of them; null and false are skipped.
- * Styles are an object, because the content security policy forbids the attribute: {style: {width: '40%', '--step': 3}}.
+ * Pass styles as an object, because the content security policy forbids style attributes: {style: {width: '40%', '--step': 3}}.
  */
 export const element = (tag, attributes, ...children) => build(document.createElement(tag), attributes, children);
 
@@ -58,7 +58,7 @@ function build(created, attributes, children) {
 
   append(created, children);
 
-  // A select needs its options first.
+  // Set the value last, because a <select> ignores it until its options have been added.
   if (attributes?.value !== undefined && attributes.value !== null) created.value = attributes.value;
   return created;
 }

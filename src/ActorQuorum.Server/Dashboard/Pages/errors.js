@@ -25,5 +25,4 @@ export const isDenied = error => error.code === 7;
 /** The retry delay in seconds. It is an hour if the user is not logged in or lacks permission. */
 export const retryAfter = error => isDenied(error) || [userMissing, unauthenticated].includes(error.code) ? 3600 : 3;
 
-/** Whether a revision cannot be read because its history was deleted. */
 export const isCompacted = error => error.code === 11;

@@ -1,4 +1,4 @@
-// Keeps a page up to date while it is visible. A hidden page sends no requests, and uses none of the browser's few connections.
+// Keeps a page up to date while its tab is visible. A hidden tab sends no requests, because browsers limit connections per server.
 import {stream} from './api.js';
 import {explain} from './errors.js';
 
@@ -30,7 +30,7 @@ export async function repeat(turn, signal) {
 }
 
 /**
- * Watches a range of keys, and calls back with the events of each document.
+ * Watches a range of keys, and calls `onEvents` with the events in each watch response.
  * @returns Whether the watch was stopped because changes arrive too fast to display.
  */
 export async function watch(range, onEvents, signal) {

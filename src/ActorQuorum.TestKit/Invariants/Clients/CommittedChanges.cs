@@ -9,8 +9,8 @@ namespace ActorQuorum.TestKit.Invariants.Clients;
 internal sealed record CommittedChange(long Revision, string Key, string? Value, string? Previous);
 
 /// <summary>
-/// The changes made by the committed entries. They are computed by comparing a store's content before and after each entry, so
-/// that they are independent of the store's history, which is what watches read.
+/// The changes that watches are expected to deliver. They are computed by comparing a store's contents before and after each
+/// committed entry. This keeps them independent of the revision history that watches read.
 /// </summary>
 internal sealed class CommittedChanges(CommittedIsDurable committed)
 {

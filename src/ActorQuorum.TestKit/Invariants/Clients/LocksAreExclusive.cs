@@ -8,7 +8,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
     private readonly Dictionary<string, Holder> _holders = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Records that a client holds a lock from now until <paramref name="until"/>. The token is its key's create revision.
+    /// Records that a client holds a lock until <paramref name="until"/>. The fencing token is the create revision of the lock key.
     /// </summary>
     public void RecordHeld(string name, string client, long token, TimeSpan until)
     {

@@ -5,8 +5,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Clients;
 
 /// <summary>
-/// Raft §8: a leader answers a read only after a majority of the voters has answered a heartbeat that was sent after the read arrived. In a
-/// joint configuration, a majority of each is needed.
+/// Raft §8: a leader serves a read only after a majority of the voters has acknowledged a heartbeat sent after the read arrived.
+/// Joint consensus requires a majority of both the old and the new voters.
 /// </summary>
 internal sealed class ReadsConfirmedByMajority : ClusterInvariant
 {
@@ -47,8 +47,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     public override void Crashed(SimulatedNode node) => _leaderships.Remove(node.Number);
 
     /// <summary>
-    /// Accepts a majority of either the old or the new configuration if it changed in this turn, because the read may have been
-    /// confirmed before or after the change.
+    /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn, a majority of either
+    /// configuration is enough, because the read may have been confirmed before or after the change.
     /// </summary>
     private void Check(SimulatedNode node, Leadership leadership, long round)
     {
@@ -85,8 +85,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         public Dictionary<long, long> Reads { get; } = [];
 
         /// <summary>
-        /// Records a reply. A member may reply to a round before it can vote, because the entry that binds it to its data
-        /// directory is committed without its acknowledgement.
+        /// Records a reply. The heartbeat round and the right to vote are tracked separately, because a member with a new data
+        /// directory can acknowledge a round before it learns that it can vote.
         /// </summary>
         public void RecordReply(RaftMessage reply, bool canVote, long round)
         {

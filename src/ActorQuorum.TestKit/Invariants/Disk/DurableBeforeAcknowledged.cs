@@ -16,8 +16,8 @@ internal sealed class DurableBeforeAcknowledged : ClusterInvariant
             $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
         switch (message)
         {
-            // Replies from an older term are not checked. Their entries were written in one batch with later changes, and the
-            // vote in the newer term took them into account.
+            // Replies from an older term are not checked, because a later write in the same batch may have truncated the
+            // acknowledged entries. This is safe because the node's vote in the newer term took those entries into account.
             case AppendEntriesReply { IsSuccess: true } reply when reply.Term == disk.State.Term:
                 Require(
                     reply.MatchIndex <= node.DurableIndex,

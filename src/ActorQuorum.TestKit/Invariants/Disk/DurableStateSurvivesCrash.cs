@@ -16,7 +16,7 @@ internal sealed class DurableStateSurvivesCrash : ClusterInvariant
             $"{node.Name} made its vote for {flushed.Vote} in term {flushed.Term} durable, but starts with a vote for {state.Vote}");
         Require(state.Proven || !flushed.Proven, $"{node.Name} was proven, but no longer is");
 
-        // A snapshot that was being installed replaces a conflicting log.
+        // Skip the log checks if the log conflicted with a snapshot that was being installed. Recovery discards such a log.
         if (!before.Contains(recovered.Snapshot.Index, recovered.Snapshot.Term)) return;
         var last = before.GuaranteedIndex;
         var lastFound = recovered.Base.Index + recovered.Entries.Count;

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Disk;
 
 /// <summary>
-/// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation,
-/// which tells the cluster that its earlier votes and acknowledgements no longer hold.
+/// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation
+/// (data directory id), so the cluster knows to disregard the node's earlier votes and acknowledgements.
 /// </summary>
 internal sealed class LostDiskStartsEmpty : ClusterInvariant
 {

@@ -11,7 +11,10 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 {
     private readonly SortedDictionary<int, (long Term, TimeSpan At)> _lastLeaderContact = [];
 
-    /// <summary>The number of pre-votes that each node can grant in its current turn. Other nodes may run before the turn ends.</summary>
+    /// <summary>
+    /// The number of pre-votes that each node may grant in its current turn. The count is kept per node, because turns of different
+    /// nodes can interleave.
+    /// </summary>
     private readonly SortedDictionary<int, int> _grantable = [];
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
@@ -24,7 +27,7 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
                 _lastLeaderContact[node.Number] = (core.Term, now);
                 break;
 
-            // One turn can handle several requests, before and after a message from the leader.
+            // Decide for each request, because a message from the leader can arrive between two requests in the same turn.
             case Received(RequestVote { IsPreVote: true }) when !HasActiveLeader(node, now):
                 _grantable[node.Number] = _grantable.GetValueOrDefault(node.Number) + 1;
                 break;

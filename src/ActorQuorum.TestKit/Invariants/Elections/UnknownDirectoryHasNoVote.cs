@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Elections;
 
 /// <summary>
-/// Until the cluster knows a member's data directory (docs/deviations.md), that member neither votes nor claims to count toward a
-/// quorum.
+/// A member neither votes nor claims to count toward a quorum until the cluster has registered its data directory
+/// (docs/deviations.md).
 /// </summary>
 internal sealed class UnknownDirectoryHasNoVote : ClusterInvariant
 {

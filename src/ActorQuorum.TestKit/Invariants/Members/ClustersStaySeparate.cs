@@ -5,8 +5,8 @@ using ActorQuorum.TestKit.Invariants.Replication;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// A cluster's committed entries. The first <paramref name="InheritedCount"/> of them were inherited when its node went solo. For the
-/// original cluster, that value is <see cref="int.MaxValue"/>.
+/// A cluster's committed entries. A solo cluster inherits the first <paramref name="InheritedCount"/> entries from the original
+/// cluster. For the original cluster, the count is <see cref="int.MaxValue"/>.
 /// </summary>
 internal sealed record ClusterHistory(CommittedIsDurable Committed, int InheritedCount = int.MaxValue);
 
@@ -31,9 +31,7 @@ internal sealed class ClustersStaySeparate(IReadOnlyList<ClusterHistory> all, Cl
         }
     }
 
-    /// <summary>
-    /// Whether the other cluster committed this entry. Entries from before the two clusters separated are common to both.
-    /// </summary>
+    /// <summary>Whether the other cluster also committed this entry. Entries from before the clusters separated are ignored.</summary>
     private bool HasCommitted(ClusterHistory other, Entry entry)
     {
         if (entry.Index <= Math.Min(own.InheritedCount, other.InheritedCount) || entry.Index > other.Committed.Entries.Count) return false;

@@ -6,8 +6,8 @@ using ActorQuorum.TestKit.Invariants.Replication;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// Raft §6: two successive committed configurations can never have disjoint majorities. The voters change only through a joint
-/// configuration. A member is first added as a learner, and is bound to its data directory before it becomes a voter.
+/// Raft §6: two successive committed configurations can never have disjoint majorities. The voters change only through joint
+/// consensus. A new member starts as a learner, and its data directory must be registered before it becomes a voter.
 /// </summary>
 internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {

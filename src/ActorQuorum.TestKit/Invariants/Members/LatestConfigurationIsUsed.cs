@@ -18,7 +18,7 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
         var index = core.MembershipIndex;
         Require(index <= log.LastIndex, $"{node.Name} uses the configuration at {index}, but its log ends at {log.LastIndex}");
 
-        // The configuration in a snapshot can come from any earlier entry.
+        // Compare only uncommitted configurations with the log. A committed configuration may have come from a snapshot.
         if (index > core.CommitIndex)
             Require(
                 log[index].Kind == EntryKind.Configuration && log[index].Payload.Span.SequenceEqual(core.Membership.Encode()),

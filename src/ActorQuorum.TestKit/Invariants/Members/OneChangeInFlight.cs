@@ -3,7 +3,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Members;
 
 /// <summary>
-/// Raft §6: a leader appends a configuration only after the previous one is committed, and after it has committed an entry of its own term.
+/// Raft §6: a leader appends a configuration only after both the previous configuration and an entry of the leader's own term are
+/// committed.
 /// </summary>
 internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvariant
 {

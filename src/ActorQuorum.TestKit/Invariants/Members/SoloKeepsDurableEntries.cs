@@ -13,7 +13,7 @@ namespace ActorQuorum.TestKit.Invariants.Members;
 /// <param name="recordedLog">The record of what was written to the node's log before it went solo.</param>
 /// <param name="snapshot">The node's newest snapshot at that time.</param>
 /// <param name="clusterIds">The ids of all earlier clusters.</param>
-/// <param name="committed">The entries that it starts with. All of them count as committed.</param>
+/// <param name="committed">The solo node's initial entries. All of them count as committed.</param>
 internal sealed class SoloKeepsDurableEntries(
     RecordedLog recordedLog, SnapshotMetadata snapshot, IReadOnlyCollection<ulong> clusterIds, CommittedIsDurable committed)
     : ClusterInvariant
@@ -32,7 +32,7 @@ internal sealed class SoloKeepsDurableEntries(
             recovered.State.Term > recordedLog.State.Term,
             $"{node.Name} knew term {recordedLog.State.Term} but went solo with term {recovered.State.Term}");
 
-        // A snapshot that was being installed has replaced a conflicting log.
+        // If the log conflicted with a snapshot that was being installed, only the snapshot has to survive.
         var last = recordedLog.Contains(snapshot.Index, snapshot.Term) ? recordedLog.GuaranteedIndex : snapshot.Index;
         var lastFound = Math.Min(_inheritedCount, recovered.Base.Index + recovered.Entries.Count);
         Require(lastFound >= last, $"{node.Name} had {last} durable entries, but went solo with {lastFound}");

@@ -3,7 +3,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// Raft §5.4.2: a leader counts replicas only for entries of its own term. Earlier entries on a majority can still be replaced (figure 8).
+/// Raft §5.4.2: a leader commits by counting replicas only for entries of its own term. An entry from an earlier term can still be
+/// overwritten, even if a majority has stored it (figure 8).
 /// </summary>
 internal sealed class CommitNeedsCurrentTerm : ClusterInvariant
 {

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// The term, the commit index and the applied index never decrease. A restart resets the last two, and a lost disk resets all three.
+/// The term, the commit index and the applied index never decrease. A restart resets both indexes, and a lost disk also resets the term.
 /// </summary>
 internal sealed class IndexesNeverFall : ClusterInvariant
 {

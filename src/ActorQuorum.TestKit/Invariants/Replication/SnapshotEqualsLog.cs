@@ -7,9 +7,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
-/// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store to
-/// which the committed entries were applied one by one. Its configuration must also match those entries, including both halves of
-/// a joint configuration.
+/// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store built
+/// by replaying the committed entries. The snapshot's configuration, including any outgoing voters, must also match the log.
 /// </summary>
 internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
@@ -18,7 +17,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The last index that a solo node inherited. The snapshot there has the solo configuration, which is not in the log.
+    /// The last index that a solo node inherited. A snapshot at this index contains the single-node configuration, which is not in
+    /// the log, so its metadata is not checked.
     /// </summary>
     private readonly long _inheritedIndex = committed.Entries.Count;
 
@@ -42,7 +42,9 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
     public override void Wiped(SimulatedNode node) => _seen.Remove(node.Number);
 
-    /// <summary>Returns a hash of the state after the committed entries up to an index, with the processors of a node.</summary>
+    /// <summary>
+    /// Replays the committed entries up to an index with the node's processors, and returns a hash of the resulting state.
+    /// </summary>
     public string DigestAt(SimulatedNode node, long index)
     {
         AddProcessors(node.Builder);

@@ -4,7 +4,9 @@ using System.Text;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Draws the operations as bars, and the partial orders as lines over them. The page shows one order at a time.</summary>
+/// <summary>
+/// Draws each operation as a bar, and each partial linearization as a line through the bars. The page shows one line at a time.
+/// </summary>
 internal static class HistoryPicture
 {
     private const int BarHeight = 24;

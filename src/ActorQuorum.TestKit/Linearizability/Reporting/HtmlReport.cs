@@ -3,7 +3,10 @@ using static ActorQuorum.TestKit.Linearizability.Reporting.HistoryPicture;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Writes a result as one HTML page without scripts or external files. Radio buttons and CSS select the order to show.</summary>
+/// <summary>
+/// Writes a result as one HTML page without scripts or external files. Radio buttons and CSS select which partial linearization is
+/// shown.
+/// </summary>
 internal static class HtmlReport
 {
     private const int MaxOperations = 500;

@@ -42,7 +42,7 @@ internal sealed class PictureLayout
     public bool Shows(ShownOperation operation) => _rows.ContainsKey(operation.Number);
 
     /// <summary>
-    /// Returns a position for each operation, as early as its call and its predecessor allow. Operations that fall between the
+    /// Returns each operation's linearization point, as early as its call and its predecessor allow. Operations that fall between the
     /// same two events are evenly spaced.
     /// </summary>
     public IEnumerable<(ShownOperation Operation, double X)> Points(PartialOrder order)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Writes a counterexample for a terminal: the end of the prefix, and the partial orders.</summary>
+/// <summary>Formats a counterexample as plain text: its last operations, followed by the partial linearizations.</summary>
 internal static class TextReport
 {
     private const int MaxOperations = 60;

@@ -1,10 +1,10 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The configurations that the search has visited (Lowe 2017). A configuration is the set of placed operations and the resulting
-/// state, because the order of placement does not affect the rest of the search. A configuration also covers those that differ
-/// only by placing additional operations with an unknown outcome. The data is kept in a few growing arrays to avoid an allocation
-/// per configuration.
+/// The configurations that the search has visited (Lowe 2017). Here, a configuration is the set of operations linearized so far and
+/// the resulting state. The order of those operations does not affect the rest of the search. Configuration A covers B if B differs
+/// only by additional operations with an unknown outcome. The data is kept in a few growing arrays to avoid an allocation per
+/// configuration.
 /// </summary>
 internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> states)
 {

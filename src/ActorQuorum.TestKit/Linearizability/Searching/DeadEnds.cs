@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>Collects the longest partial orders of a failed search for the report.</summary>
+/// <summary>Collects the partial linearizations that got furthest in a failed search, so that the report can show them.</summary>
 internal sealed class DeadEnds<TState>(IEqualityComparer<TState> states)
 {
     public const int MaxOrders = 8;

@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The calls and returns of the operations that are not placed yet, in order. It is Wing and Gong's doubly linked list, which removes and
-/// restores an operation in constant time. <see cref="End"/> is the sentinel at both ends of the list.
+/// The calls and returns of the operations that have not been linearized yet, in time order. This is Wing and Gong's doubly linked
+/// list, which removes and restores an operation in constant time. <see cref="End"/> is the sentinel at both ends.
 /// </summary>
 internal sealed class EventList
 {
@@ -37,7 +37,7 @@ internal sealed class EventList
 
     public int First => _next[End];
 
-    /// <summary>The earliest return event. The search cannot move past it until its operation has been placed.</summary>
+    /// <summary>The earliest return event. The search must linearize this event's operation before it can move on.</summary>
     public int FirstReturn
     {
         get

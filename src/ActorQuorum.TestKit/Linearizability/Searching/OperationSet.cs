@@ -3,9 +3,9 @@ using System.Numerics;
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The set of placed operations, with one bit for each. Operations with a known outcome are placed roughly in the order of time, so only
-/// the words from the first incomplete one to the last non-empty one (<see cref="Window"/>) differ between sets. The hash is updated with
-/// each bit (Zobrist).
+/// A bit set of the operations linearized so far. Completed operations are added roughly in time order, so the leading words are
+/// all ones and the trailing words are all zeros. Only the <see cref="Window"/> between them needs to be compared. The hash is
+/// updated incrementally (Zobrist hashing).
 /// </summary>
 internal sealed class OperationSet(int completed, int lost)
 {
@@ -19,7 +19,6 @@ internal sealed class OperationSet(int completed, int lost)
     /// <summary>The index of the window's first word. All earlier words are full.</summary>
     public int WindowBegin => _begin;
 
-    /// <summary>The words between the full ones at the start and the empty ones at the end.</summary>
     public ReadOnlySpan<ulong> Window => _begin < _end ? _completed.AsSpan(_begin, _end - _begin) : [];
 
     public ReadOnlySpan<ulong> Lost => _lost;

@@ -1,10 +1,10 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// Searches for an order of the operations that is consistent with real time and the model. It tries every possible next
-/// operation, depth first (Wing and Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if
-/// no other unplaced operation returned before its call. Operations with an unknown outcome are tried last, and need not be
-/// placed. docs/linearizability.md proves that the pruning is sound.
+/// Searches for a linearization by placing operations in sequence, one at a time. The search tries every possible next operation,
+/// depth first (Wing and Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if no other
+/// unplaced operation returned before its call. Operations with an unknown outcome are tried last, and need not be placed.
+/// docs/linearizability.md proves that the pruning is sound.
 /// </summary>
 internal sealed class Search<TState, TInput, TOutput>
     where TInput : notnull
@@ -154,8 +154,8 @@ internal sealed class Search<TState, TInput, TOutput>
         !_placed.HasLost(operation - _completedCount) && (_twin[operation] < 0 || _placed.HasLost(_twin[operation] - _completedCount));
 
     /// <summary>
-    /// Whether a placement can be pruned because an operation with an unknown outcome would have no effect. Either this operation
-    /// leaves the state unchanged, or it hides the effect of the operation placed just before it.
+    /// Whether this placement can be pruned. It can if the operation has an unknown outcome and leaves the state unchanged, or if
+    /// the previous operation has an unknown outcome and could be omitted with the same result.
     /// </summary>
     private bool IsRedundant(int operation, TState next)
     {
@@ -183,7 +183,7 @@ internal sealed class Search<TState, TInput, TOutput>
 /// <param name="Steps">The number of steps of the model.</param>
 /// <param name="Order">The order that was found, or the last one tried.</param>
 /// <param name="FurthestReturn">The rank of the latest return that the search got stuck at; -1 if there was none.</param>
-/// <param name="FurthestOrders">Some orders that reached it, with different states.</param>
+/// <param name="FurthestOrders">Some partial linearizations that reached that return, each with a different state.</param>
 internal sealed record SearchResult<TState, TInput, TOutput>(
     Verdict Verdict,
     long Steps,

@@ -1,17 +1,17 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The shortest prefix of a history that has no valid order, with the search result that proves it. <c>LastReturn</c> is the rank
-/// of its last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
+/// The shortest prefix of a history that cannot be linearized, and the result of searching that prefix. <c>LastReturn</c> is the
+/// rank of the prefix's last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
 /// </summary>
 internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     Timeline<TInput, TOutput> Timeline, SearchResult<TState, TInput, TOutput> Result, int LastReturn, bool IsShortest)
     where TInput : notnull
 {
     /// <summary>
-    /// Finds the shortest prefix by bisection, because every prefix of a linearizable history is linearizable. The prefix cannot end before
-    /// the furthest return of the failed search, which found an order for everything before it. It can end later, because operations that
-    /// are still running have no known outcome in a prefix.
+    /// Finds the shortest prefix by binary search, which works because every prefix of a linearizable history is linearizable. The
+    /// lower bound is the furthest return that the failed search reached. The prefix may be longer than that, because an operation
+    /// that is still running at the end of a prefix is allowed to have any outcome.
     /// </summary>
     public static ShortestPrefix<TState, TInput, TOutput> Find(
         Model<TState, TInput, TOutput> model,

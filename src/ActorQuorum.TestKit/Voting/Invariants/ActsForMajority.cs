@@ -3,8 +3,9 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// When a node starts acting as master, its epoch is on its own disk and on the disks of a majority of its roster. Lost members
-/// count toward the size of the roster. Members that left gracefully or joined another formation do not.
+/// When a node starts acting as master, it has stored its epoch on disk, and so has a majority of its member list (roster).
+/// Unreachable members count toward the total. Members that left gracefully or joined a separately founded group (another
+/// formation) do not.
 /// </summary>
 internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 {
@@ -20,7 +21,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
         {
             var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
 
-            // An accepted epoch still counts if the member leaves later.
+            // Skip members that have left, unless they accepted the epoch first.
             if (!hasAccepted
                 && (cluster.HasSaidGoodbye(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting)
                     || HasLeft(entry)))

@@ -3,9 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>
-/// A node becomes a founder only after the discovery window has elapsed, and acts as master only after its first election is complete.
-/// </summary>
+/// <summary>The first master of a newly formed group does not start acting until its discovery window has elapsed.</summary>
 internal sealed class ActsOnceSettled : VotingInvariant
 {
     private readonly SortedSet<FormationId> _known = [];

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>The epoch on a machine never decreases, even across restarts and formations.</summary>
+/// <summary>A machine's epoch never decreases, even if its node restarts or joins another group.</summary>
 internal sealed class EpochsRise : VotingInvariant
 {
     private readonly SortedDictionary<int, long> _stored = [];

@@ -10,7 +10,10 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
 {
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Exceeds the time that a node waits for a member that it has never heard from.</summary>
+    /// <summary>
+    /// The time that a node in the minority has to stop. It is longer than the node's timeout for a member that has never
+    /// responded.
+    /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
     private readonly SortedDictionary<int, (MemberId Start, TimeSpan LookedAt, TimeSpan Since)> _seen = [];
 
@@ -19,7 +22,7 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
         var (start, checkedAt, since) = _seen.GetValueOrDefault(voter.Number);
         if (start == now.Id && cluster.Now - checkedAt < s_checkInterval) return;
 
-        // A node that was paused or delayed between two checks needs more time.
+        // Restart the timeout if the node was restarted, paused or delayed since the last check.
         var isFresh = start != now.Id || cluster.Now - checkedAt > 2 * s_checkInterval || voter.MaxTurnDelay > TimeSpan.Zero;
         if (isFresh || !IsMinority(voter.Core)) since = cluster.Now;
         _seen[voter.Number] = (now.Id, cluster.Now, since);

@@ -3,7 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Two nodes of one formation never act as master at the same time, even if their clocks drift and their rosters differ.
+/// Two nodes with the same <see cref="FormationId"/> never act as master at the same time, even if their clocks drift and their
+/// member lists differ.
 /// </summary>
 internal sealed class OneActingMaster : VotingInvariant
 {

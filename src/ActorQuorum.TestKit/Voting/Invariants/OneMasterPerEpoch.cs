@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// At most one process acts as master in an epoch. Within a formation, every new master has a higher epoch than all earlier ones, so
-/// epochs can be used for fencing.
+/// At most one process acts as master in an epoch. Every new master has a higher epoch than all earlier masters with the same
+/// <see cref="FormationId"/>, so epochs can be used as fencing tokens.
 /// </summary>
 internal sealed class OneMasterPerEpoch : VotingInvariant
 {

@@ -26,7 +26,7 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
-    /// <summary>Compares the hashes of the voters. A voter without a hash counts as different from all others.</summary>
+    /// <summary>Compares the voters' hashes. A voter without a hash counts neither toward a majority nor as damaged.</summary>
     /// <param name="membership">The current members. They may have changed since the check began.</param>
     public StateVerdict Evaluate(Membership membership)
     {
@@ -52,7 +52,7 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
 }
 
 /// <summary>The result of a <see cref="StateCheck"/>.</summary>
-/// <param name="Agreeing">The voters with the state of the majority. Empty if there is no majority.</param>
+/// <param name="Agreeing">The voters whose hash matches the majority's. Empty if there is no majority.</param>
 /// <param name="Damaged">The voters that differ from the majority.</param>
 internal readonly record struct StateVerdict(ImmutableArray<MemberId> Agreeing, ImmutableArray<MemberId> Damaged)
 {

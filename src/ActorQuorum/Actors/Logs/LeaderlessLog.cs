@@ -8,7 +8,7 @@ namespace ActorQuorum.Actors.Logs;
 /// </summary>
 internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers)
 {
-    /// <summary>Longer than elections take, even on a busy machine.</summary>
+    /// <summary>How long the node must be leaderless before it warns. Elections finish sooner, even on a busy machine.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(1);

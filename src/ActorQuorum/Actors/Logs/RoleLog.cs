@@ -18,7 +18,7 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
         else if (!change.Leader.IsNone) _wasLastLeader = false;
         if (change.To == Role.PreCandidate)
         {
-            // A pre-vote changes nothing yet. The candidacy is logged at a higher level.
+            // Log a pre-vote only at debug level, because it changes nothing. If it succeeds, the change to candidate is logged below.
             logger.LogDebug("{Node} asks for pre-votes in term {Term} ({Reason})", self, change.Term, Reason(change));
             return;
         }

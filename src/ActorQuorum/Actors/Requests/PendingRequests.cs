@@ -12,17 +12,17 @@ namespace ActorQuorum.Actors.Requests;
 /// <param name="seed">Determines the first request id of this process.</param>
 internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong seed)
 {
-    /// <summary>Keeps the first id far below the limit of the wire format, so that later ones also fit.</summary>
+    /// <summary>High bits cleared in the random first id, so that later ids stay within the wire format's limit.</summary>
     private const int UnusedIdBits = 4;
 
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<(long Index, long Term), Request> _byPosition = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
-    // A leader may still answer requests of an earlier process. Each process starts at a different id, so such answers match no request.
+    // Ids start at a random value, so that a late answer to a request from before a restart does not match a new request.
     private long _lastId = (long)(seed >> UnusedIdBits);
     private long _sizeBytes;
 
-    /// <summary>Multiplies the limits, because every member can forward its requests to this node.</summary>
+    /// <summary>The cluster size. The limits scale with it, because every member can forward its requests to this node.</summary>
     public int MemberCount { get; set; } = 1;
 
     public long MaxRequests => maxRequests * MemberCount;
@@ -95,7 +95,7 @@ internal sealed class PendingRequests(long maxRequests, long maxBytes, ulong see
     {
         if (request.Stage == RequestStage.InLog) _byPosition.Remove(request.Position);
 
-        // Do not leave this until a leader is elected. Without a quorum that may never happen, and abandoned requests would pile up.
+        // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         else if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (!_byId.Remove(request.Id)) return false;
         _sizeBytes -= request.Payload.Length;

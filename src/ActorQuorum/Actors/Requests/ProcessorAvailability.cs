@@ -23,7 +23,7 @@ internal sealed class ProcessorAvailability(
     /// <summary>The polling interval once a member has replied or timed out.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>The number of requests sent to a member before it times out.</summary>
+    /// <summary>How many requests a member is sent within the reply timeout.</summary>
     private const int MaxAttempts = 4;
 
     private readonly SortedDictionary<MemberId, ProcessorState> _others = [];
@@ -139,7 +139,7 @@ internal sealed class ProcessorAvailability(
         return ask(member, state.Number);
     }
 
-    /// <summary>The state of a member until its connection is lost.</summary>
+    /// <summary>What the leader knows about a member's processors. Discarded when the connection is lost.</summary>
     private sealed class ProcessorState(long number, TimeSpan heardAt, TimeSpan now)
     {
         private bool _hasAnswered;

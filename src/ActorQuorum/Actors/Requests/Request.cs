@@ -3,7 +3,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Actors.Requests;
 
-/// <summary>Receives the answer to a request. Exactly one method is called, once, on the NodeActor's turn. It must not block.</summary>
+/// <summary>Receives the answer to a request. The NodeActor makes exactly one call per request, and the call must not block.</summary>
 internal interface IReplyTo
 {
     void Answer(CommandResult result);
@@ -50,7 +50,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public IReplyTo ReplyTo { get; } = replyTo;
 
-    /// <summary>Whether a follower forwarded the request. It is then never forwarded again.</summary>
+    /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
     public bool IsForwarded { get; init; }
 
     public string? Processor { get; set; }
@@ -59,7 +59,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public RequestStage Stage { get; set; }
 
-    /// <summary>The position of its entry, while <see cref="Stage"/> is <see cref="RequestStage.InLog"/>.</summary>
+    /// <summary>The request's log position, while <see cref="Stage"/> is <see cref="RequestStage.InLog"/>.</summary>
     public (long Index, long Term) Position { get; set; }
 
     /// <summary>The leader it was sent to, while <see cref="Stage"/> is <see cref="RequestStage.Forwarded"/>.</summary>

@@ -69,7 +69,7 @@ internal sealed partial class SnapshotActor
 
     private void WatchExports()
     {
-        // A requested snapshot starts immediately unless no entry has been applied yet.
+        // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
         if (_waiting.Count > 0 && _draft is null && _context.Now - _waitingSince > Timeout) FailWaiting();
         if (!HasSupersededExports || _context.Now < _nextRoomCheck) return;
         _nextRoomCheck = _context.Now + SpaceCheckPeriod;

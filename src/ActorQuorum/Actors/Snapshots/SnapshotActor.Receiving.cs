@@ -10,11 +10,11 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <content>
-/// Receives a leader's snapshot. It is written to a temporary file and checked as a whole. It is installed only if the core accepts it.
+/// Receives a leader's snapshot into a temporary file, verifies the file, and installs the snapshot if the Raft core accepts it.
 /// </content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>Longer than the sender's own timeout, so a sender that is silent for this long has abandoned the transfer.</summary>
+    /// <summary>How long to wait for a silent sender. This exceeds the sender's own timeout, so the sender has given up by then.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
     private IncomingTransfer? _incoming;
@@ -72,8 +72,8 @@ internal sealed partial class SnapshotActor
     }
 
     /// <summary>
-    /// Runs on the disk thread. Reuses bytes of the same snapshot that arrived earlier, even before a restart. The final checksums detect
-    /// any damage.
+    /// Opens the temporary file on the disk thread. Bytes from an earlier transfer of the same snapshot are reused, even after a
+    /// restart. This is safe because the complete file is verified at the end.
     /// </summary>
     private void Open(IncomingTransfer incoming)
     {
@@ -86,7 +86,7 @@ internal sealed partial class SnapshotActor
             file = _files.Files.Open(incoming.Path, create: true);
         }
 
-        // The process that wrote the file may have crashed before flushing it.
+        // Count existing bytes as unflushed, because the process that wrote them may have crashed before flushing.
         (incoming.File, incoming.UnflushedBytes) = (file, file.Length);
         incoming.HasRoom = HasRoom(incoming.Offer.SizeBytes - file.Length);
     }

@@ -14,7 +14,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>Sends a snapshot to a follower: an offer, then chunks. At most one window of chunks is unacknowledged.</content>
 internal sealed partial class SnapshotActor
 {
-    /// <summary>Transfers share one rate limit, so additional concurrent transfers would only slow each other down.</summary>
+    /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
 
     /// <summary>
@@ -36,7 +36,10 @@ internal sealed partial class SnapshotActor
     private readonly SortedDictionary<MemberId, Transfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
-    /// <summary>The core requests one transfer per follower. It asks again only after learning the outcome, or in a new term.</summary>
+    /// <summary>
+    /// Queues a transfer, replacing any earlier transfer to the same follower. The core repeats a request only after it has learned the
+    /// outcome, or in a new term.
+    /// </summary>
     private void OnSendSnapshot(SendSnapshot request)
     {
         if (_transfers.TryGetValue(request.To, out var former)) End(former);
@@ -77,7 +80,7 @@ internal sealed partial class SnapshotActor
             }
             else
             {
-                // Either there is no snapshot yet, or this node has no disk and only holds an outdated one that is still being read.
+                // A new snapshot is needed. Either none exists yet, or this in-memory node has only an outdated one, kept for a reader.
                 isMissing |= _draft is null || _draft.Head.Index < request.MinIndex;
             }
         }
@@ -95,7 +98,7 @@ internal sealed partial class SnapshotActor
         _disk.Run(() => transfer.Id = ReadTransferId(transfer.File), () => transfer.IsReady = true);
     }
 
-    /// <summary>Returns the first bytes of the hash at the end of the file.</summary>
+    /// <summary>Returns the transfer id, which is the first eight bytes of the hash at the end of the file.</summary>
     private static ulong ReadTransferId(IFile file)
     {
         Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];

@@ -42,7 +42,7 @@ internal sealed partial class SnapshotActor
             () => OnPieceWritten(draft));
     }
 
-    /// <summary>Runs on the disk thread. A full disk does not stop the node, because it can continue without this snapshot.</summary>
+    /// <summary>Runs work on the disk thread. If the disk is full, only the snapshot fails, and the node keeps running.</summary>
     private static void RunGuarded(SnapshotDraft draft, Action work)
     {
         if (draft.IsDiskFull) return;
@@ -58,7 +58,7 @@ internal sealed partial class SnapshotActor
 
     private void WritePiece(SnapshotDraft draft)
     {
-        // A snapshot may use half of the reserve, because it allows the log to be trimmed afterwards.
+        // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
         if (!LeavesFree(PieceBytes, _node.ReserveBytes / 2)) throw new DiskFullException(_files.GetTempPath(draft.Head.Metadata.Index));
         draft.Writer ??= _files.Begin(draft.Head);
         var before = draft.Writer.FileBytes;

@@ -5,7 +5,7 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Runs the disk work of snapshots in order on its own thread, so that it never delays the log's flush. Continuations run in the
+/// Runs snapshot I/O sequentially on a dedicated thread, so that log flushes never queue behind it. Continuations run in the
 /// SnapshotActor.
 /// </summary>
 internal sealed class SnapshotDiskQueue(IDiskThread disk, NodeContext context)

@@ -4,7 +4,7 @@ using ActorQuorum.Snapshots;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>A request for a fresh snapshot to export.</summary>
-/// <param name="ready">Receives the snapshot, on the SnapshotActor's turn. The receiver must dispose it.</param>
+/// <param name="ready">Called by the SnapshotActor with the snapshot. The receiver must dispose the snapshot.</param>
 /// <param name="failed">Receives the reason if there is no snapshot.</param>
 internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumError, string> failed)
 {
@@ -13,7 +13,7 @@ internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumE
     public void Failed(QuorumError error, string why) => failed(error, why);
 }
 
-/// <summary>A snapshot for export. Any thread can read it until it is disposed. Its file is kept until then.</summary>
+/// <summary>An open snapshot that any thread can read. The file is kept until this object is disposed.</summary>
 internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> onDisposed) : IDisposable
 {
     private readonly CancellationTokenSource _aborted = new();

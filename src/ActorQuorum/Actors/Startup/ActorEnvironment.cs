@@ -11,7 +11,8 @@ namespace ActorQuorum.Actors.Startup;
 internal sealed record ActorEnvironment(ActorSystem System, TimeProvider Time, NodeLifetime Lifetime, Func<string, IDiskThread> StartDisk)
 {
     /// <summary>
-    /// Maps the number of queued messages to the message limit of an actor's next turn. If null, the configured limit applies.
+    /// Given an actor's mailbox size, returns how many messages the actor may handle in its next turn (see <see cref="TurnActor"/>). If
+    /// null, the configured limit applies.
     /// </summary>
     public Func<int, int>? LimitTurn { get; init; }
 
@@ -36,7 +37,7 @@ internal sealed record ActorEnvironment(ActorSystem System, TimeProvider Time, N
             }
             catch (Exception cause)
             {
-                // Akka would stop only this actor, and the others would wait for it.
+                // Stop the whole node. Akka would stop only this actor, leaving the other actors waiting for it.
                 lifetime.Fail(cause);
                 throw;
             }

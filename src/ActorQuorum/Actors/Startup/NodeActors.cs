@@ -10,13 +10,19 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Startup;
 
-/// <summary>The five actors of a node, in production and in the simulator alike.</summary>
+/// <summary>Starts a node's five actors and provides access to them. Used both in production and in the simulator.</summary>
 internal sealed class NodeActors
 {
-    /// <summary>More ticks would make election deadlines more precise, but each tick wakes an idle node.</summary>
+    /// <summary>
+    /// Clock ticks per heartbeat interval. A higher value would make election deadlines more precise, but would wake an idle node more
+    /// often.
+    /// </summary>
     private const int TicksPerHeartbeat = 2;
 
-    /// <summary>Keeps the first request number far below the wire format's limit, so that later numbers also fit.</summary>
+    /// <summary>
+    /// High bits cleared in the random number of the first <see cref="ProcessorsRequest"/>, so that later numbers stay within the wire
+    /// format's limit.
+    /// </summary>
     private const int UnusedNumberBits = 4;
 
     private readonly NodeContext _context;
@@ -33,10 +39,10 @@ internal sealed class NodeActors
 
     public NodeView View { get; }
 
-    /// <summary>Not thread-safe. Only the simulator, which runs everything on one thread, may read the core.</summary>
+    /// <summary>The Raft core. It is not thread-safe, so only the single-threaded simulator may read it.</summary>
     public required RaftCore Core { get; init; }
 
-    /// <summary>The NodeActor. It is also notified about connections.</summary>
+    /// <summary>The NodeActor, to which the transport reports lost connections and unknown peers.</summary>
     public IActorRef Node => _context.Node;
 
     public IActorRef Election => _context.Election;
@@ -72,7 +78,7 @@ internal sealed class NodeActors
         var pending = CreatePendingRequests(setup);
         StartActors(environment, setup, context, view, core, pending);
 
-        // No actor sends anything before the first tick. By then, all actors know each other.
+        // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
         var period = setup.Election.Heartbeat / TicksPerHeartbeat;
         var timer = environment.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, period, period);
         return new(context, view, setup.Peers, timer) { Core = core, Pending = pending };
@@ -120,15 +126,15 @@ internal sealed class NodeActors
 
     public void Cancel(Request request) => _context.Node.Tell(new RequestCancelled(request));
 
-    /// <summary>Collects debug information. The callback runs on the StorageActor's turn, unless the node stops first.</summary>
+    /// <summary>Collects debug information. The StorageActor invokes the callback, unless the node stops first.</summary>
     public void Inspect(Action<NodeInspection> answer) => new Inspection(_context, View, _peers, answer).Begin();
 
-    /// <summary>Collects the members' status. The callback runs on the NodeActor's turn, unless the node stops first.</summary>
+    /// <summary>Collects the status of all members. The NodeActor invokes the callback, unless the node stops first.</summary>
     public void Survey(Action<ClusterSurvey> answer) => _context.Node.Tell(new SurveyMembers(answer));
 
     public void HandOver(MemberId successor = default) => _context.Node.Tell(new HandOverLeadership(successor));
 
-    /// <summary>Stops the clock, whose timer would keep the node and its log in memory.</summary>
+    /// <summary>Stops the timer, which would otherwise prevent the node and its log from being garbage-collected.</summary>
     public void StopClock() => _timer.Dispose();
 
     /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>

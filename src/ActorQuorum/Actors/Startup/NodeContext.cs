@@ -31,7 +31,9 @@ internal sealed class NodeContext(ActorEnvironment environment, Func<DiskSpace> 
         set => Volatile.Write(ref _areSnapshotsBusy, value);
     }
 
-    /// <summary>When the last batch was written. Null once a flush mark follows that batch in the log.</summary>
+    /// <summary>
+    /// When the last log batch was written. Null if a flush mark (see <c>MarkLog</c>) was written after it.
+    /// </summary>
     public TimeSpan? UnmarkedSince
     {
         get => Volatile.Read(ref _unmarkedSince) is var ticks and not Marked ? new(ticks) : null;
@@ -52,6 +54,6 @@ internal sealed class NodeContext(ActorEnvironment environment, Func<DiskSpace> 
             .OfType<ActorRefWithCell>()
             .Select(actor => (actor.Path.Name, actor.Underlying.NumberOfMessages));
 
-    /// <summary>Compares the free space of the disk with the reserve.</summary>
+    /// <summary>Reports whether the free disk space has fallen below <c>storage.reserve</c>.</summary>
     public DiskSpace MeasureDisk() => measureDisk();
 }

@@ -48,7 +48,7 @@ internal sealed record NodeSetup
     /// <summary>How often the members compare their states. Null means never.</summary>
     public TimeSpan? CheckInterval { get; init; }
 
-    /// <summary>Restarts the node with an empty state. Called on the NodeActor's turn when its state is damaged.</summary>
+    /// <summary>Restarts the node with an empty state. Called by the NodeActor when the node's state is damaged.</summary>
     public Action? Repair { get; init; }
 
     public CompactionOptions Compaction { get; init; } = new();
@@ -59,7 +59,7 @@ internal sealed record NodeSetup
     /// <summary>The disk space that snapshots must leave free.</summary>
     public long ReserveBytes { get; init; }
 
-    /// <summary>Compares the free space of the disk with the reserve.</summary>
+    /// <summary>Reports whether the free disk space has fallen below <c>storage.reserve</c>.</summary>
     public required Func<DiskSpace> MeasureDisk { get; init; }
 
     /// <summary>Returns the free space of the disk as last measured. Null if there is no disk.</summary>
@@ -110,7 +110,7 @@ internal sealed record NodeSetup
         HeldEntries = Snapshot.HeldEntries,
         HeldSizeBytes = Snapshot.HeldSizeBytes,
 
-        // Twice the size of all requests that clients can have open. Only abandoned requests can reach this limit.
+        // Twice the total size of the requests that can be pending. The limit is reached only if abandoned requests pile up in the log.
         UncommittedSizeBytes = 2 * Limits.PendingSizeBytes * Members.Count,
     };
 

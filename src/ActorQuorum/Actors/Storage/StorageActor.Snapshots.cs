@@ -66,7 +66,7 @@ internal sealed partial class StorageActor
             $"a snapshot up to {install.Metadata.Index} was installed after entry {_appliedIndex}");
         install.Restore.Install();
 
-        // The snapshot includes the effects of these entries.
+        // Drop the entries that are waiting to be applied, because the snapshot already includes their effects.
         _toApply.Clear();
         _nextEntryOffset = 0;
         _isCommandUnfinished = false;
@@ -97,6 +97,8 @@ internal sealed partial class StorageActor
 /// <param name="IsPersistent">Whether snapshots survive a restart.</param>
 internal sealed record SnapshotTrigger(SnapshotOptions Options, SnapshotMetadata Start, bool IsPersistent)
 {
-    /// <summary>The log growth at which the pause between snapshots is skipped, because the log also occupies memory.</summary>
+    /// <summary>
+    /// If the log grows by this many bytes, the next snapshot starts without the usual pause, because the log also occupies memory.
+    /// </summary>
     public long MaxBytes { get; init; } = long.MaxValue;
 }

@@ -58,7 +58,7 @@ internal sealed partial class StorageActor(
         if (_isDiskBusy || _isClosed) return;
         if (_nextBatch.Count > 0) WriteBatch();
 
-        // An empty batch completes synchronously and triggers no further turn, so check for a pending stop now.
+        // Check for a pending stop now, because an empty batch completes synchronously and no message will wake the actor again.
         if (!_isDiskBusy && _stopped is not null) CloseLog();
     }
 
@@ -139,7 +139,7 @@ internal sealed partial class StorageActor(
         else _waitingViews.Enqueue(request, request.Index);
     }
 
-    /// <summary>The view is immutable, so the caller can read it outside the actor for as long as it needs.</summary>
+    /// <summary>Sends an immutable view of the state, which the caller can read outside the actor for as long as it needs.</summary>
     private void SendView(ViewRequest request) => context.Node.Tell(new ViewReady(request.RequestIds, machine.View));
 
     private void CloseLog()

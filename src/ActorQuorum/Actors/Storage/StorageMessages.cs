@@ -4,12 +4,11 @@ using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.Actors.Storage;
 
-/// <summary>A message for the StorageActor.</summary>
 internal abstract record StorageMessage;
 
 internal sealed record PersistWork(PersistRequest Persist) : StorageMessage;
 
-/// <summary>Committed entries to apply, in log order, and the indexes of those whose result a caller is awaiting.</summary>
+/// <summary>Committed entries to apply, in log order. <c>AwaitedIndexes</c> lists the entries that a caller is waiting for.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries, IReadOnlySet<long> AwaitedIndexes) : StorageMessage;
 
 internal sealed record ApplyMore : StorageMessage

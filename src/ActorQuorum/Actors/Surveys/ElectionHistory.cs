@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Actors.Surveys;
 
-/// <summary>The latest elections that a node took part in or heard of. Only the candidate knows the cause.</summary>
+/// <summary>The latest elections that a node took part in or observed. Only a candidate knows why its election started.</summary>
 internal sealed class ElectionHistory(MemberId self)
 {
     public const int Limit = 16;
@@ -25,7 +25,7 @@ internal sealed class ElectionHistory(MemberId self)
         if (known?.Term == change.Term && leader == self) _elections[^1] = (known with { Leader = self }, now);
         else if (known?.Term != change.Term) Append(CreateObserved(change.Term, leader), now);
 
-        // This node was a candidate too, but another node won. Only the winner knows why it became a candidate.
+        // This node lost the election. Discard the recorded cause, because the winner may have campaigned for a different reason.
         else if (known.Leader.IsNone) _elections[^1] = (CreateObserved(change.Term, leader), now);
     }
 

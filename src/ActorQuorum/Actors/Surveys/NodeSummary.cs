@@ -60,10 +60,10 @@ internal enum ElectionCause
 }
 
 /// <summary>An election that a node remembers.</summary>
-/// <param name="Term">Its term.</param>
+/// <param name="Term">The term of the election.</param>
 /// <param name="Leader">The winner, or none.</param>
 /// <param name="Age">The time since the election.</param>
-/// <param name="Cause">The cause.</param>
+/// <param name="Cause">Why the election started.</param>
 /// <param name="Previous">The previous leader, or none.</param>
 /// <param name="Silence">How long the previous leader had been silent.</param>
 internal sealed record ElectionRecord(long Term, MemberId Leader, TimeSpan Age, ElectionCause Cause, MemberId Previous, TimeSpan Silence);

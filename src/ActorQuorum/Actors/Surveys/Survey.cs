@@ -12,7 +12,7 @@ internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, NodeS
 /// <summary>The status of all members, sorted by name, and the alarms known to the surveying node.</summary>
 internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members, AlarmSet Alarms);
 
-/// <summary>A pending status request to all reachable members. The callback runs on the NodeActor's turn.</summary>
+/// <summary>A pending status request to all reachable members. The NodeActor invokes the callback.</summary>
 internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArray<SurveyedMember>> answer)
 {
     private readonly List<SurveyedMember> _members = [];

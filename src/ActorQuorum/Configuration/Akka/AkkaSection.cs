@@ -35,7 +35,7 @@ internal static class AkkaSection
     /// </summary>
     private static void Check(string path, HoconObject section)
     {
-        // Some sections have keys that users choose, such as actor paths and type names.
+        // Skip sections that Akka does not define. Their keys are chosen by the user, for example actor paths and type names.
         if (!Reference.HasPath(path) || !Reference.GetValue(path).IsObject()) return;
         var known = GetKnownKeys(path);
         foreach (var (key, field) in section.Fields)

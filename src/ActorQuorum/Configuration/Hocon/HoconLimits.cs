@@ -9,13 +9,13 @@ internal static class HoconLimits
 
     public const int IncludeDepth = 16;
 
-    /// <summary>The maximum number of files. Without it, sixteen levels with ten includes each would take forever.</summary>
+    /// <summary>The maximum total number of files. The depth limit alone would still allow an exponential number of includes.</summary>
     public const int Files = 256;
 
     /// <summary>The maximum nesting depth of objects and arrays. Each element of a path key counts as one level.</summary>
     public const int NestingDepth = 64;
 
-    /// <summary>The longest chain of substitutions, or of values built on earlier values of their key.</summary>
+    /// <summary>The maximum length of a chain of substitutions, including references to a key's own previous value.</summary>
     public const int SubstitutionDepth = 512;
 
     /// <summary>The maximum number of values visited while resolving. Each substitution can double the size of the result.</summary>

@@ -41,7 +41,8 @@ internal sealed class SubstitutionNode(Origin origin, IReadOnlyList<HoconPath> p
 }
 
 /// <summary>
-/// The previous value of the same key: <c>a += x</c> means <c>a = (previous) [x]</c>. It has no path, so it also works within arrays.
+/// The previous value of the key being assigned: <c>a += x</c> means <c>a = (previous) [x]</c>. Unlike a substitution, this node needs no
+/// path, so <c>+=</c> also works inside array elements.
 /// </summary>
 internal sealed class PreviousNode(Origin origin) : HoconNode(origin);
 

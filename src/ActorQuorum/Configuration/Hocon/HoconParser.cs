@@ -3,8 +3,9 @@ using System.Text.RegularExpressions;
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// Parses one file into nodes. <paramref name="scopes"/> are the positions where this file and its parents are included, innermost first,
-/// with the root last. Substitutions are looked up in each of them. <paramref name="depth"/> is the nesting depth of the include.
+/// Parses one file into nodes. Substitutions are looked up relative to each path in <paramref name="scopes"/>: first the path at which
+/// this file is included, then the paths of the enclosing includes, and finally the root. <paramref name="depth"/> is the object nesting
+/// depth at the include statement.
 /// </summary>
 internal sealed partial class HoconParser(string text, HoconFile file, HoconFiles files, IReadOnlyList<HoconPath> scopes, int depth)
 {

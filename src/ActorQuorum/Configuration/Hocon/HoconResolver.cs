@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// Resolves nodes into values. Merges the assignments to each key, and replaces a substitution only when its value is needed. A
-/// substitution that refers to its own key gets the key's earlier assignments. If there are none, it is a cycle.
+/// Resolves nodes into values by merging the assignments to each key. Substitutions are evaluated lazily. A self-referential substitution
+/// resolves to the key's previous value, and is reported as a cycle if the key has no previous value.
 /// </summary>
 internal sealed partial class HoconResolver
 {
@@ -17,7 +17,7 @@ internal sealed partial class HoconResolver
     /// <summary>The substitutions that are being resolved, outermost first. Used to report a cycle.</summary>
     private readonly List<SubstitutionNode> _chain = [];
 
-    /// <summary>The nodes that created the objects and arrays around the current value.</summary>
+    /// <summary>The substitutions and concatenations that produced the enclosing objects and arrays. Used to detect cycles.</summary>
     private readonly HashSet<HoconNode> _enclosing = [];
 
     private int _visitedValues;
@@ -78,9 +78,9 @@ internal sealed partial class HoconResolver
     }
 
     /// <summary>
-    /// Combines the first <paramref name="count"/> assignments, and returns the index of the first one that has an effect. The latest
-    /// assignment wins. Objects are merged with earlier ones, up to a value that is not an object. An undefined assignment keeps the
-    /// earlier value.
+    /// Merges the first <paramref name="count"/> assignments to a key. A later assignment overrides an earlier one, except that
+    /// consecutive objects are merged and undefined values are skipped. Also returns the index of the earliest assignment that
+    /// contributes to the result.
     /// </summary>
     private (Outline? Outline, int From) MergeAssignments(List<Assignment> assignments, int count)
     {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>The syntax of a simple value. Each kind can be read as a string.</summary>
+/// <summary>The type of a scalar as written in the file. Any scalar can also be read as a string.</summary>
 internal enum ScalarKind
 {
     Null,
@@ -31,7 +31,8 @@ internal sealed record HoconArray(Origin Origin, IReadOnlyList<HoconValue> Items
 }
 
 /// <summary>
-/// A field of an object, with the location of its last assignment. A value that comes from a substitution has a different origin.
+/// A field of an object. <paramref name="KeyOrigin"/> is where the key was last assigned, which differs from the value's origin if the
+/// value comes from a substitution.
 /// </summary>
 internal sealed record HoconField(Origin KeyOrigin, HoconValue Value);
 

@@ -21,7 +21,7 @@ internal static class Spelling
 
     private static int GetDistance(string path, string known)
     {
-        // The right key in the wrong section is a better match than a misspelled key, unless only one letter is wrong.
+        // A correctly spelled key in the wrong section counts as one edit, so that it ranks ahead of most misspellings.
         var isSameKey = string.Equals(GetLastKey(path), GetLastKey(known), StringComparison.OrdinalIgnoreCase);
         var distance = GetEditDistance(path.ToLowerInvariant(), known.ToLowerInvariant());
         return isSameKey ? Math.Min(distance, 1) : distance;

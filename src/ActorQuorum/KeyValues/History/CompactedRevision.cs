@@ -2,11 +2,12 @@ namespace ActorQuorum.KeyValues.History;
 
 /// <summary>
 /// The oldest readable revision, shared by the store and its views. The store can drop older versions while another thread is reading
-/// them, but it raises this revision first. By rechecking the revision after a read, a reader detects whether it may have missed versions.
+/// them, but always raises this revision first. A reader must therefore check the revision again after a read, to find out whether any
+/// versions that it needed were dropped.
 /// </summary>
 internal sealed class CompactedRevision
 {
-    /// <summary>The value before the first compaction. As in etcd, even revision zero can then be compacted.</summary>
+    /// <summary>The value before the first compaction. It is negative so that, as in etcd, a compaction at revision 0 succeeds.</summary>
     public const long None = -1;
 
     private long _value = None;

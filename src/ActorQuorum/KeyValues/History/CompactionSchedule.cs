@@ -8,7 +8,7 @@ namespace ActorQuorum.KeyValues.History;
 /// </summary>
 internal sealed class CompactionSchedule(CompactionOptions options)
 {
-    /// <summary>A limit may be exceeded by a tenth, so that compactions are infrequent and free many revisions at a time.</summary>
+    /// <summary>Compaction advances in steps of one tenth of the age or revision limit, so that it runs infrequently.</summary>
     private const int Steps = 10;
 
     /// <summary>The revision of an empty store.</summary>

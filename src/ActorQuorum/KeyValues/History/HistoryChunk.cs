@@ -14,7 +14,7 @@ internal sealed class HistoryChunk(HistoryChunk? previous, long firstRevision, l
     /// <summary>The total size of all versions added before this chunk.</summary>
     public long PrecedingBytes { get; } = precedingBytes;
 
-    /// <summary>The slot of a removed version is null.</summary>
+    /// <summary>The versions, in revision order. An element is set to null when its version is removed.</summary>
     public KeyVersion?[] Versions { get; } = new KeyVersion?[Length];
 
     /// <summary>The number of versions, including removed versions.</summary>

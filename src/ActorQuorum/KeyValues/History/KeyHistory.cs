@@ -1,8 +1,8 @@
 namespace ActorQuorum.KeyValues.History;
 
 /// <summary>
-/// The versions of all keys, ordered by revision and then by key. A key has at most one version per revision. Watches read the history to
-/// find changes, and a compaction reads it to find what it can drop. One thread writes, and any thread can read.
+/// The versions of all keys, ordered by revision and then by key. A key has at most one version per revision. Watches use the history to
+/// find changes, and compaction uses it to find obsolete versions. One thread writes, and any thread can read.
 /// </summary>
 internal sealed class KeyHistory
 {
@@ -90,12 +90,12 @@ internal sealed class KeyHistory
         return true;
     }
 
-    /// <summary>Reads the versions at or after a revision that have not been removed.</summary>
+    /// <summary>Returns a reader for the remaining versions, starting at <paramref name="revision"/>.</summary>
     public Reader ReadFrom(long revision) => new(this, revision);
 
     /// <summary>
-    /// Returns the first revision of a tail of the history that occupies at least <paramref name="sizeBytes"/>.
-    /// Only the writing thread may call this method.
+    /// Returns the oldest revision to keep in order to retain at least <paramref name="sizeBytes"/> of recent history. Only the writing
+    /// thread may call this method.
     /// </summary>
     public long FindRecent(long sizeBytes)
     {
@@ -108,8 +108,8 @@ internal sealed class KeyHistory
     }
 
     /// <summary>
-    /// Returns the first revision of the longest tail of the history that fits into <paramref name="sizeBytes"/>, or the latest
-    /// revision if nothing fits. Only the writing thread may call this method.
+    /// Returns the oldest revision to keep in order to retain at most <paramref name="sizeBytes"/> of recent history. Returns the latest
+    /// revision if even that revision is too large. Only the writing thread may call this method.
     /// </summary>
     public long FindOldestWithin(long sizeBytes)
     {
@@ -132,7 +132,10 @@ internal sealed class KeyHistory
         return Math.Max(_oldest, chunk.FirstRevision);
     }
 
-    /// <summary>Makes the revisions below <paramref name="oldest"/> unreadable. Readers see this before any version is removed.</summary>
+    /// <summary>
+    /// Makes the revisions below <paramref name="oldest"/> unreadable. The new <see cref="Oldest"/> is visible to readers before any
+    /// version is removed.
+    /// </summary>
     public void CompactTo(long oldest)
     {
         Close();

@@ -2,8 +2,8 @@ namespace ActorQuorum.KeyValues.History;
 
 /// <summary>
 /// The state of a key after a change. Each version points to its predecessor, so a key's history is a linked list from newest to oldest.
-/// A version is immutable, except that a compaction clears the link. Readers on other threads detect this with
-/// <see cref="CompactedRevision"/>.
+/// A version is immutable, except that a compaction sets <see cref="Older"/> to null. A reader on another thread must check
+/// <see cref="CompactedRevision"/> after walking the list, in case a compaction cut the list short.
 /// </summary>
 internal sealed class KeyVersion
 {

@@ -45,7 +45,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Undoes every edit since <see cref="Freeze"/> returned <paramref name="frozen"/>. They must all belong to the revision in progress.
+    /// Rolls the index back to a root returned by <see cref="Freeze"/>. All edits since then must belong to the revision in progress.
     /// </summary>
     public void Revert(KeyIndexRoot frozen)
     {
@@ -62,8 +62,8 @@ internal sealed class KeyIndex
     public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new Edit(key, default, revision, lease: 0, isDelete: true));
 
     /// <summary>
-    /// Removes the versions that no read at <paramref name="compacted"/> or above can see, and the keys of old tombstones. Checks at most
-    /// <paramref name="limit"/> versions.
+    /// Removes the versions that are no longer visible at revision <paramref name="compacted"/> or later, and the keys that were deleted
+    /// before that revision. Checks at most <paramref name="limit"/> versions.
     /// </summary>
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long Drop(long compacted, long limit)
@@ -86,8 +86,8 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Removes the predecessors of the versions written at the oldest readable revision, which <see cref="Drop"/> leaves in place.
-    /// Call it after that method has finished. Checks at most <paramref name="limit"/> versions.
+    /// Removes the versions that were superseded exactly at the oldest readable revision. <see cref="Drop"/> leaves those versions in
+    /// place, and must have finished before this method is called. Checks at most <paramref name="limit"/> versions.
     /// </summary>
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long DropBeforeOldest(long limit)
@@ -199,8 +199,8 @@ internal sealed class KeyIndex
         return writable;
     }
 
-    // At the right edge of the tree, a full node is not split in half, so keys in ascending order fill their nodes completely. Elsewhere,
-    // repeated splits at the end of a node could leave many nodes with one key each.
+    // A full node is normally split in half. An append at the right edge of the tree starts a new node instead, so that ascending inserts
+    // fill their nodes completely. Doing the same elsewhere in the tree could leave many nodes with only one key.
     private static int GetSplitIndex(int at, bool isRightmost) =>
         isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
 

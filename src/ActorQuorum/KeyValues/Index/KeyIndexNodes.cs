@@ -4,7 +4,8 @@ using ActorQuorum.KeyValues.History;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>
-/// A node of the key index. Each freeze starts a new edition. Nodes from earlier editions are immutable, because views may share them.
+/// A node of the key index. Each call to <see cref="KeyIndex.Freeze"/> starts a new edition of the index. Nodes from earlier editions are
+/// immutable, because views may share them.
 /// </summary>
 internal abstract class IndexNode(long edition)
 {
@@ -193,7 +194,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
         Count += right.Count;
         right.Children.CopyTo(Children[at..]);
 
-        // A branch's first child has no low key of its own.
+        // The low key of the sibling's first child was unused until now, so it must be set.
         Children[at].LowKey = lowKey;
     }
 

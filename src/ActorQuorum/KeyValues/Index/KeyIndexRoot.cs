@@ -29,7 +29,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     }
 
     /// <summary>
-    /// Counts the live keys in <paramref name="interval"/> without visiting them, by descending the tree once for each bound.
+    /// Counts the live keys in <paramref name="interval"/> without visiting them, by descending the tree once for each end of the range.
     /// </summary>
     public int Count(KeyInterval interval)
     {

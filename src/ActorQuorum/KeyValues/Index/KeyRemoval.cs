@@ -3,8 +3,8 @@ using ActorQuorum.KeyValues.History;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>
-/// Removes the keys of compacted tombstones from the index. It also removes empty nodes and merges nearly empty ones with a neighbour, so
-/// that short-lived keys do not leave a sparse tree. Like every edit, it copies nodes of older editions.
+/// Removes a deleted key from the index once its tombstone has been compacted. Empty nodes are removed and nearly empty nodes are merged
+/// with a neighbour, so that short-lived keys do not leave a sparse tree. Frozen nodes are copied before they are modified.
 /// </summary>
 internal static class KeyRemoval
 {

@@ -3,8 +3,8 @@ using ActorQuorum.KeyValues.History;
 namespace ActorQuorum.KeyValues.Index;
 
 /// <summary>The memory usage of the keys in an index, maintained incrementally with each edit.</summary>
-/// <param name="TotalBytes">All keys with all their versions.</param>
-/// <param name="LatestBytes">The live keys with their newest version. A compaction cannot free them.</param>
+/// <param name="TotalBytes">The size of all keys and all their versions.</param>
+/// <param name="LatestBytes">The size of the live keys and their newest versions, which a compaction cannot free.</param>
 internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 {
     /// <summary>The overhead per key: the array header and the slot in the tree.</summary>

@@ -9,7 +9,7 @@ namespace ActorQuorum.KeyValues.Index;
 /// </summary>
 internal ref struct LiveKeys
 {
-    // Even with half-full nodes (16 entries), eight levels have room for over four billion keys.
+    // The tree never gets this deep: even with half-full nodes (16 entries), eight levels hold over four billion keys.
     private const int DepthLimit = 12;
 
     private readonly KeyInterval _interval;

@@ -24,8 +24,8 @@ internal sealed class LeaseClock
     private const int MaxStaleEntries = 1000;
 
     /// <summary>
-    /// Bounds the work per call. After an election, the queue entries of all leases with the same TTL become due together, even if
-    /// the leases have since been renewed.
+    /// The maximum number of queue entries that <see cref="TakeExpired"/> examines per call. After an election, the entries of all leases
+    /// with the same TTL become due together, even if the leases have since been renewed.
     /// </summary>
     private const int MaxEntriesPerCall = 1000;
 
@@ -56,7 +56,7 @@ internal sealed class LeaseClock
     }
 
     /// <summary>
-    /// Resets every lease to its full TTL. Called when this node becomes the leader, because the old leader may have just renewed them.
+    /// Resets every lease to its full TTL. A new leader calls this method, because the old leader may have just renewed any lease.
     /// </summary>
     public void Restart(TimeSpan now)
     {

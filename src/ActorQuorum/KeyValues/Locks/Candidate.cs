@@ -30,7 +30,9 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
 
     public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
 
-    /// <summary>The transaction that adds a candidate and reads its position in the queue. It changes nothing if the key exists.</summary>
+    /// <summary>
+    /// Builds a transaction that adds a candidate and reads its position in the queue. An existing key is left unchanged.
+    /// </summary>
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, 0) },
@@ -38,14 +40,14 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
 
-    /// <summary>The transaction that deletes the key, unless the key was deleted and created again.</summary>
+    /// <summary>Builds a transaction that deletes the key, unless the key has since been deleted or re-created.</summary>
     public static TxnRequest Leave(ByteString key, long createRevision) => new()
     {
         Compare = { CreatedAt(key, createRevision) },
         Success = { new RequestOp { RequestDeleteRange = new() { Key = key } } },
     };
 
-    /// <summary>The transaction that changes the value of the key, unless the key was deleted and created again.</summary>
+    /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
     public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, createRevision) },

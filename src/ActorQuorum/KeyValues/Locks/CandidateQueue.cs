@@ -46,7 +46,7 @@ internal sealed class CandidateQueue(QuorumStore store)
         }
         catch (CompactedException)
         {
-            // The caller reads the keys again.
+            // The watch may have missed a delete. That is harmless, because the caller reads the candidate's position again.
         }
         finally
         {

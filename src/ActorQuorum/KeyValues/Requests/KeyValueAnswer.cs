@@ -11,7 +11,8 @@ namespace ActorQuorum.KeyValues.Requests;
 internal static class KeyValueAnswer
 {
     /// <summary>
-    /// The maximum response size, which is the same on every node. A response must fit into one array, and into memory next to the state.
+    /// The maximum response size, which is the same on every node. A response is built in a single array, which must fit in memory
+    /// alongside the store's data.
     /// </summary>
     public const int SizeLimitBytes = 512 << 20;
 
@@ -148,7 +149,7 @@ internal static class KeyValueAnswer
         }
     }
 
-    /// <summary>Releases the reservation for a finished response. From here on, the code that sends it accounts for the memory.</summary>
+    /// <summary>Releases the memory reservation for a finished response. From here on, the sender accounts for the memory.</summary>
     public static EncodedAnswer Complete(byte[] payload, MemoryBudget? memory)
     {
         memory?.ReturnAnswer(payload.Length);

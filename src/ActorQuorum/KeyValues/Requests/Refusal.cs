@@ -1,8 +1,9 @@
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
-/// The reason why a request is refused, as the gRPC code and message that etcd clients expect. A request gets the same refusal on every
-/// node, and from the server if the server validates it first. Methods that return a nullable refusal return null on success.
+/// The reason why a request is refused, as the gRPC code and message that etcd clients expect. The refusal is the same on every node,
+/// whether the client-facing server or the state machine detects the problem. Methods that return a nullable refusal return null on
+/// success.
 /// </summary>
 internal sealed record Refusal(int Code, string Error)
 {

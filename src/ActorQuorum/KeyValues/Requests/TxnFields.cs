@@ -30,8 +30,8 @@ internal sealed class TxnFields
     public bool IsReadOnly => OnlyReads(Success) && OnlyReads(Failure);
 
     /// <summary>
-    /// Whether the txn may read this node's possibly stale state, which requires every operation to be a serializable range. A txn that
-    /// contains only comparisons has no way to opt in, so it is linearizable.
+    /// Whether the txn may read this node's possibly stale state. That requires every operation to be a serializable range. A txn that
+    /// contains only comparisons is always linearizable, because comparisons have no serializable flag.
     /// </summary>
     public bool IsSerializable => Success.Length + Failure.Length > 0 && AreSerializable(Success) && AreSerializable(Failure);
 

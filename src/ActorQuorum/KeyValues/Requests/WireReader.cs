@@ -7,7 +7,7 @@ namespace ActorQuorum.KeyValues.Requests;
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
-    // Deep enough for all real messages. The generated parsers have the same limit.
+    // The maximum nesting depth of protobuf groups. The generated parsers have the same limit.
     private const int GroupDepthLimit = 100;
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -22,8 +22,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public static uint MakeTag(int field, WireType type) => ((uint)field << 3) | (uint)type;
 
     /// <summary>
-    /// Whether a message has more than <paramref name="maxFields"/> fields. Each time a oneof field is repeated, the generated parsers copy
-    /// its previous content, so a crafted 1 MB request could make them copy more than 100 GB.
+    /// Whether a message has more than <paramref name="maxFields"/> fields. This check protects the generated parsers, which copy the
+    /// previous content of a oneof field each time the field is repeated. A crafted 1 MB request could make them copy more than 100 GB.
     /// </summary>
     public static bool ExceedsFieldCount(ReadOnlySpan<byte> message, int maxFields)
     {

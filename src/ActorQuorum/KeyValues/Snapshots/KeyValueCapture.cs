@@ -9,7 +9,7 @@ namespace ActorQuorum.KeyValues.Snapshots;
 /// Writes the readable state of the store to a snapshot (docs/storage.md, "The key-value store's state"). Each key is followed by its
 /// versions, newest first. Compacted versions are omitted, even if they are still in memory.
 /// </summary>
-/// <param name="view">The state to write. The store drops none of it until this object is disposed.</param>
+/// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
 internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IStateCapture
 {
@@ -100,7 +100,7 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
         sink.WriteNumber(version.Value.Length);
         sink.Write(version.Value.Span);
 
-        // A read never goes past the newest version at or below the compacted revision.
+        // Stop after the first version at or below the compacted revision, because no read can see older versions.
         _next = version.ModRevision <= view.Compacted || version.Older is not { } older || !IsReadable(older) ? null : older;
         if (_next is null)
         {

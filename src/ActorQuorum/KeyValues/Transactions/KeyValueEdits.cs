@@ -8,11 +8,13 @@ namespace ActorQuorum.KeyValues.Transactions;
 /// <summary>Applies validated writes at a given revision and builds their responses.</summary>
 internal static class KeyValueEdits
 {
-    // A value shares its array only if the array holds at most this many other bytes (prefix, key, tags and lengths). A larger array
-    // is likely a network frame or a log segment, which the value must not keep alive.
+    // A stored value references the command's array only if the array holds at most this many other bytes (prefix, key, tags and
+    // lengths). A larger array is likely a network frame or a log segment, and a reference would keep it from being garbage-collected.
     private const int SharedSlackBytes = 512;
 
-    /// <summary>Puts a key. Returns null and changes nothing if the put keeps the value or lease of a key that does not exist.</summary>
+    /// <summary>
+    /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
+    /// </summary>
     public static EncodedAnswer? Put(KeyIndex index, in PutFields fields, long revision, MemoryBudget? memory)
     {
         var (value, lease) = (fields.Value, fields.Lease);
@@ -75,7 +77,7 @@ internal static class KeyValueEdits
             : KeyValueAnswer.DeleteRange(deleted.Count, fields.WantsPrevious ? previous : default, sizeBytes, memory);
     }
 
-    // The log also keeps the command in memory. Share its array if it contains little besides the value.
+    // The log keeps the command in memory anyway, so avoid a copy if the command's array contains little besides the value.
     private static ReadOnlyMemory<byte> ShareOrCopy(ReadOnlyMemory<byte> value)
     {
         if (value.IsEmpty)

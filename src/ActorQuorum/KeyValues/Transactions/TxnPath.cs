@@ -18,12 +18,12 @@ internal sealed class TxnPath
     {
     }
 
-    /// <summary>The oldest revision that a range on the path asks for.</summary>
+    /// <summary>The oldest revision that any range request in the chosen branches reads.</summary>
     public long OldestRead { get; private set; } = KeyIndexRoot.Newest;
 
     /// <summary>
-    /// Whether the txn can fail after it has written. This happens if the response grows too large, or if a put tries to keep the value
-    /// or lease of a key that the txn has deleted.
+    /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
+    /// or <c>ignore_lease</c> for a key that the txn has deleted.
     /// </summary>
     public bool MayFail => _writes && _dependsOnWrites;
 
@@ -42,7 +42,7 @@ internal sealed class TxnPath
     /// <summary>Whether the comparisons of the outermost txn succeeded. Read it before <see cref="Next"/>.</summary>
     public bool IsSuccess => _branches.Peek();
 
-    /// <summary>Whether the comparisons of the next txn, in the order of execution, succeeded.</summary>
+    /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
     public bool Next() => _branches.Dequeue();
 
     private void Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted)

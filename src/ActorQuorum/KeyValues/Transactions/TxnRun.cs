@@ -83,7 +83,10 @@ internal sealed class TxnRun : IDisposable
         _reservedBytes = 0;
     }
 
-    /// <summary>Charges a partial response to the memory budget. If it does not fit, the rest of the txn computes only sizes.</summary>
+    /// <summary>
+    /// Charges one operation's response to the memory budget. Once the budget is exhausted, the remaining operations still run, but only
+    /// the sizes of their responses are computed.
+    /// </summary>
     private EncodedAnswer Reserve(EncodedAnswer part)
     {
         if (_partMemory is null || part.SizeBytes == 0) return part;
@@ -133,7 +136,7 @@ internal sealed class TxnRun : IDisposable
     {
         var payload = KeyValueEdits.Put(Editor, put, NewRevision, _partMemory);
 
-        // The put fails only if it keeps the value or lease of a key that this txn has deleted. etcd crashes in that case.
+        // The put fails only if it sets ignore_value or ignore_lease for a key that this txn has deleted. etcd crashes in that case.
         Refusal = payload is null ? Refusal.NoSuchKey : null;
         HasChanged |= payload is not null;
         return payload;

@@ -2,9 +2,9 @@ using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Transactions;
 
 /// <summary>
-/// The keys that a txn's branch can write, whichever branches its nested txns take. A txn must not put a key twice, or put and delete it.
-/// As in etcd, two conflicts go undetected: a nested delete that follows a nested put of the same key, and a put that overlaps an
-/// open-ended delete (whose range_end is a zero byte).
+/// The keys that a txn branch may write, including both branches of every nested txn. A txn must not put a key twice, or both put and
+/// delete a key. As in etcd, two conflicts go undetected: a nested delete that follows a nested put of the same key, and a put that
+/// overlaps an open-ended delete (whose range_end is a zero byte).
 /// </summary>
 internal sealed class TxnWrites
 {

@@ -43,7 +43,7 @@ internal sealed class Watch : IDisposable
     /// <summary>Called on any thread when there is something to read after <see cref="TryWait"/>. It must not block.</summary>
     public required Action OnReady { get; init; }
 
-    /// <summary>Only the hub may modify this property, <see cref="Group"/> and <see cref="IndexInGroup"/>.</summary>
+    /// <summary>Whether the watch is waiting for a change. Only <see cref="WatchHub"/> may set this property and the next two.</summary>
     internal bool IsWaiting { get; set; }
 
     internal WatchGroup? Group { get; set; }
@@ -52,7 +52,7 @@ internal sealed class Watch : IDisposable
 
     /// <summary>
     /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
-    /// so the result can exceed both limits.
+    /// so the result can exceed <paramref name="maxChanges"/> and <paramref name="maxBytes"/>.
     /// </summary>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes)
     {

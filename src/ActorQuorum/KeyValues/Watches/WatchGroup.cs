@@ -12,8 +12,8 @@ internal sealed class WatchGroup(KeyInterval keys)
 }
 
 /// <summary>
-/// Finds the watches that match a key. Watches on the same interval share a group. Single keys and prefixes are looked up by hash, so
-/// the cost does not grow with their number. Only the remaining ranges are scanned linearly.
+/// Finds the watches that match a key. Watches on the same interval share a group. Single-key and prefix watches are found by hash
+/// lookup, so the cost does not grow with the number of watches. Watches on any other range are scanned linearly.
 /// </summary>
 internal sealed class WatchGroups
 {

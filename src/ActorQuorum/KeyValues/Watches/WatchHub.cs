@@ -200,7 +200,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         }
     }
 
-    /// <summary>Wakes a watch and advances it to <paramref name="first"/>, because no earlier unread change matched it.</summary>
+    /// <summary>
+    /// Wakes a watch and advances it to revision <paramref name="first"/>. The skipped revisions have no matching changes.
+    /// </summary>
     private void Wake(Watch watch, long first, List<Watch> woken)
     {
         watch.Next = Math.Max(watch.Next, first);

@@ -86,7 +86,7 @@ internal static partial class MessageEncoding
         new FormationId(Number(m.JoiningFoundedMs), m.JoiningSalt), Number(m.OpenSince),
         ToEnum((int)m.Participation, Participation.Abstaining), m.ContactsHash);
 
-    /// <summary>The core looks members up by binary search, so they must be sorted.</summary>
+    /// <summary>Decodes a roster update. Rejects unsorted members, because the core looks them up by binary search.</summary>
     private static RosterUpdate FromWire(Wire.RosterUpdate m, in MessageHeader header)
     {
         CheckCount(m.Members.Count);

@@ -57,7 +57,7 @@ internal static partial class MessageEncoding
                 "the answer to a request does not have exactly one of a result, a read index and an error");
     }
 
-    /// <summary>Names are looked up by binary search, so they must be sorted.</summary>
+    /// <summary>Decodes the processor names. Rejects unsorted names, because they are looked up by binary search.</summary>
     private static ProcessorsReply FromWire(Wire.ProcessorsReply m)
     {
         if (m.Names.Count > ProcessorSet.MaxCount)
@@ -84,7 +84,7 @@ internal static partial class MessageEncoding
         return new ProcessorsReply(Number(m.Number), [.. m.Names]);
     }
 
-    /// <summary>The numbers on the wire do not follow the order of the enumeration.</summary>
+    /// <summary>Maps each error explicitly, because the two enums have different numeric values.</summary>
     private static Wire.ForwardError ToWire(QuorumError error) => error switch
     {
         QuorumError.NoLeader => Wire.ForwardError.NoLeader,

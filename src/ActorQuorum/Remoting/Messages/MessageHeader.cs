@@ -15,5 +15,5 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
 }
 
 /// <summary>The name and address of a message's sender.</summary>
-/// <remarks><c>BirthMs</c> is the sender's start time in Unix milliseconds, or zero outside the constant election.</remarks>
+/// <remarks><c>BirthMs</c> is the sender's start time in Unix milliseconds. Only the constant election sets it.</remarks>
 internal sealed record SenderContact(string Name, string Host, int Port, long BirthMs);

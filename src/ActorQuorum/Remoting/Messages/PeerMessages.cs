@@ -47,7 +47,7 @@ internal sealed record ForwardReply(long RequestId, CommandResult? Result, Quoru
     public bool IsValid => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
 }
 
-/// <summary>The requests and replies that one turn produced for the same member.</summary>
+/// <summary>Requests and replies for the same member, combined into one message.</summary>
 internal sealed record RequestBatch(ImmutableArray<Forward> Forwards, ImmutableArray<ForwardReply> Replies) : PeerMessage;
 
 /// <summary>The leader asks which processors a member has.</summary>

@@ -6,9 +6,9 @@ using Akka.Serialization;
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>
-/// Replaces a built-in Akka serializer that members do not use. Some of these instantiate types chosen by the sender.
-/// Removing a serializer's type bindings is not enough: Akka.Remote selects the serializer by the identifier in the message,
-/// before it checks untrusted mode. The replacement therefore takes over the identifier.
+/// Replaces a built-in Akka serializer that members do not use, because some built-in serializers instantiate types chosen by the
+/// sender. Removing the type bindings is not enough: Akka.Remote selects the serializer by the identifier in the message, before it
+/// checks untrusted mode. The replacement therefore takes over the identifier.
 /// </summary>
 internal abstract class RefusingSerializer(ExtendedActorSystem system, int id, string name) : SerializerWithStringManifest(system)
 {

@@ -4,7 +4,7 @@ namespace ActorQuorum.Remoting.Messages;
 /// <param name="Transfer">A prefix of the snapshot's hash. It identifies the content, so an interrupted transfer can resume.</param>
 internal abstract record SnapshotMessage(ulong Transfer) : PeerMessage;
 
-/// <summary>Offers a snapshot to a follower that is too far behind for the log. Answered by <see cref="SnapshotProgress"/>.</summary>
+/// <summary>Offers a snapshot to a follower that cannot catch up from the log. Answered by <see cref="SnapshotProgress"/>.</summary>
 /// <param name="Transfer">See <see cref="SnapshotMessage"/>.</param>
 /// <param name="Term">The leader's term.</param>
 /// <param name="Index">The last entry in the snapshot.</param>
@@ -33,6 +33,6 @@ internal enum SnapshotReceipt
 /// <param name="Transfer">See <see cref="SnapshotMessage"/>.</param>
 /// <param name="Offset">All bytes before this offset have arrived.</param>
 /// <param name="Receipt">The state of the receiver.</param>
-/// <param name="Detail">The reason, for the log. Null if there is none.</param>
+/// <param name="Detail">Why the snapshot was refused or reported as damaged, for logging. Otherwise null.</param>
 internal sealed record SnapshotProgress(ulong Transfer, long Offset, SnapshotReceipt Receipt, string? Detail = null)
     : SnapshotMessage(Transfer);

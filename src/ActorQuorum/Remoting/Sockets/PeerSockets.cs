@@ -21,7 +21,7 @@ internal static class PeerSockets
         {
             var resolved = await address.ResolveAsync(cancellationToken).ConfigureAwait(false);
 
-            // If the name resolves to several addresses, listening on one is enough, because peers try them all.
+            // Prefer IPv4. Listening on just one of the resolved addresses is enough, because peers try them all.
             var chosen = Array.Find(resolved, a => a.AddressFamily == AddressFamily.InterNetwork) ?? resolved[0];
             socket = new Socket(chosen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
 

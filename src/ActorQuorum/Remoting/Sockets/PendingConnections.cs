@@ -3,9 +3,9 @@ using System.Net;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Tracks inbound connections that have not completed their handshake. Above the limit, the host with the most pending connections
-/// loses its oldest one, so a host that floods the port cannot lock out members on other hosts. Even members on the flooding
-/// host can still connect, because their handshake takes only milliseconds.
+/// Tracks inbound connections that have not completed their handshake. Above the limit, evicts the oldest connection of the host that
+/// has the most, so that a host flooding the port cannot lock out other hosts. Even members on the flooding host can still connect,
+/// because their handshake takes only milliseconds.
 /// </summary>
 internal sealed class PendingConnections(int limit)
 {

@@ -8,15 +8,15 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// One connection to another member. Frames are collected in a buffer, and sent when the event loop has finished its pass. So one system
-/// call sends everything that the actors wrote in that pass.
+/// One connection to another member. Outgoing frames are buffered until the <see cref="EventLoop"/> has run the actors that are ready,
+/// so that a single system call sends everything they wrote.
 /// </summary>
 internal sealed class SocketAssociation : AssociationHandle
 {
-    // Akka checks a message against the frame limit before it adds this header.
+    // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
     private const int HeaderBytes = 64;
 
-    // The receiver must read this many bytes within the stall timeout.
+    // The maximum size of one write. The receiver must read this many bytes within the stall timeout.
     private const int SliceBytes = 256 << 10;
 
     private readonly Stream _stream;
@@ -103,7 +103,7 @@ internal sealed class SocketAssociation : AssociationHandle
             CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
-    // Akka's default equality compares addresses, which two connections can share.
+    // Use reference equality. Akka's default compares addresses, which two connections can share.
     public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
     public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);

@@ -94,7 +94,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             problem.Message);
     }
 
-    /// <summary>Without TLS, anyone can impersonate a member, so a non-loopback address requires an explicit opt-in.</summary>
+    /// <summary>
+    /// Refuses to listen on a non-loopback address without TLS, because anyone could then impersonate a member. The <c>insecure</c>
+    /// setting turns the error into a warning.
+    /// </summary>
     private void CheckExposure(Socket listening)
     {
         var address = (IPEndPoint)listening.LocalEndPoint!;
@@ -258,6 +261,6 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         return association;
     }
 
-    // Akka writes and reads addresses as URIs.
+    // Uses UriHost, because Akka formats and parses addresses as URIs.
     private Address CreateAddress(string host, int port) => new(SchemeIdentifier, System.Name, new HostAndPort(host, port).UriHost, port);
 }

@@ -36,6 +36,6 @@ internal sealed class SocketTransportOptions(Config config)
 
 internal sealed class ListeningSocketSetup(Socket socket) : Setup
 {
-    /// <summary>The socket; the transport closes it.</summary>
+    /// <summary>The transport takes ownership of this socket.</summary>
     public Socket Socket => socket;
 }

@@ -88,8 +88,8 @@ internal sealed class TlsIdentity
     {
         if (certificate is not X509Certificate2 member) return "it presented no certificate";
 
-        // SslStream checks a connecting peer for the client authentication usage, which users' certificates have. Build a separate
-        // chain that requires server authentication, so that a user cannot pose as a member.
+        // For an inbound connection, SslStream requires only the clientAuth extended key usage, which user certificates also have.
+        // Build a separate chain that requires serverAuth, so that a user cannot pose as a member.
         using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(_authorities) };
         chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ServerPurpose);
         if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);

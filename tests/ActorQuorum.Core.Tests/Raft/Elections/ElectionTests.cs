@@ -125,7 +125,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void A_candidate_in_an_old_term_gets_the_new_term()
+    public void A_vote_request_from_an_old_term_is_refused_with_the_current_term()
     {
         var node = CoreCluster.Of(3, _ => [1], _ => 7)[1];
         node.Receive(node.Peer(2).AsksVote(6, 9, 6));
@@ -144,7 +144,7 @@ public sealed class ElectionTests
     [InlineData(4, 9, true, "later last term, longer")]
     [InlineData(2, 9, false, "earlier last term, longer")]
     [InlineData(2, 1, false, "earlier last term, shorter")]
-    public void Only_a_log_at_least_as_up_to_date_gets_the_vote(long lastTerm, long lastIndex, bool isGranted, string scenario)
+    public void Only_a_candidate_with_an_up_to_date_log_gets_the_vote(long lastTerm, long lastIndex, bool isGranted, string scenario)
     {
         foreach (var isPreVote in new[] { false, true })
         {

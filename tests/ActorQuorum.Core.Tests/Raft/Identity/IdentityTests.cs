@@ -208,7 +208,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_member_that_can_vote_again_has_voted_for_its_leader_in_this_term()
+    public void A_member_that_regains_its_vote_assumes_that_it_voted_for_the_current_leader()
     {
         var node = Unproven(3);
         node.Receive(Binding(node, 4) with { CommitIndex = 1 });
@@ -224,7 +224,8 @@ public sealed class IdentityTests
     [Fact]
     public void A_view_that_never_founded_a_cluster_is_not_passed_on()
     {
-        // The member had prepared a view with its new directory. Then it learned that the cluster had been founded without it.
+        // The member prepared a founding view with its new data directory, then learned that the cluster was founded with its old
+        // directory.
         var founders = new Membership(CoreCluster.View(3));
         var prepared = founders.Bind(CoreCluster.Id(1), 1001).Bind(CoreCluster.Id(3), 3001).Voters;
         var cluster = CoreCluster.Of(3);

@@ -75,7 +75,7 @@ public sealed class WipedMemberTests
     }
 
     [Fact]
-    public void A_voter_with_a_new_disk_is_accepted_after_the_joint_phase()
+    public void A_voter_with_a_new_disk_is_accepted_after_joint_consensus_ends()
     {
         var cluster = CoreCluster.Of(5);
         var leader = cluster.Elect(1);
@@ -93,7 +93,7 @@ public sealed class WipedMemberTests
     }
 
     [Fact]
-    public void No_new_disk_is_accepted_in_the_joint_phase()
+    public void No_new_disk_is_accepted_during_joint_consensus()
     {
         var node = CoreCluster.Of(5)[1];
         Candidates.MakeSettledLeader(node);
@@ -133,7 +133,8 @@ public sealed class WipedMemberTests
     }
 
     /// <summary>
-    /// A snapshot contains the entry that accepted the member. After a restart, the member cannot know its earlier vote in this term.
+    /// The snapshot covers the entry that accepted the member's new data directory. The member cannot know whether it already voted in
+    /// this term before it lost its disk.
     /// </summary>
     [Fact]
     public void A_member_that_restarts_from_a_snapshot_with_its_binding_votes_only_for_the_leader_of_the_term()
@@ -232,7 +233,8 @@ public sealed class WipedMemberTests
     }
 
     /// <summary>
-    /// The configuration file lists only this node, so it immediately founds a new cluster, although its original cluster has grown.
+    /// The wiped node's configuration file lists no other member, so the node immediately founds a new cluster, although its original
+    /// cluster has grown.
     /// </summary>
     [Fact]
     public void The_only_founder_of_a_cluster_cannot_vote_with_a_new_disk()

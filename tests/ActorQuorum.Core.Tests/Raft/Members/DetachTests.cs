@@ -65,7 +65,8 @@ public sealed class DetachTests
     }
 
     /// <summary>
-    /// Dissertation §4.2.2: this member may have an entry that the others lack, and without its vote they may be unable to elect a leader.
+    /// Dissertation §4.2.2: the member being removed may have an entry that the other members lack. They may be unable to elect a
+    /// leader without its vote, so it must be able to campaign itself.
     /// </summary>
     [Fact]
     public void A_member_outside_an_uncommitted_configuration_can_start_an_election_without_its_own_vote()

@@ -6,9 +6,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Raft.Members;
 
-/// <summary>
-/// Raft §6: the voters change through a joint configuration, in which every quorum is a majority of the old and of the new voters.
-/// </summary>
+/// <summary>Raft §6: voters change through joint consensus, where a quorum needs a majority of both the old and the new voters.</summary>
 [Trait("Row", "CO-3")]
 public sealed class JointConsensusTests
 {
@@ -68,7 +66,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4, 5 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 4 }, true)]
-    public void In_the_joint_phase_an_entry_is_committed_by_both_majorities(int[] holders, bool isCommitted)
+    public void During_joint_consensus_a_commit_needs_both_majorities(int[] holders, bool isCommitted)
     {
         var node = CreateLeader(Joint([1, 2, 3], [1, 4, 5]));
         node.Sync();
@@ -80,7 +78,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4, 5 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 3, 5 }, true)]
-    public void In_the_joint_phase_a_candidate_needs_both_majorities(int[] voters, bool isElected)
+    public void During_joint_consensus_a_candidate_needs_both_majorities(int[] voters, bool isElected)
     {
         foreach (var isPreVote in new[] { true, false })
         {
@@ -94,7 +92,7 @@ public sealed class JointConsensusTests
     [Theory]
     [InlineData(4, 5)]
     [InlineData(2, 3)]
-    public void In_the_joint_phase_a_candidate_without_one_of_the_majorities_loses(int one, int other)
+    public void During_joint_consensus_a_candidate_with_only_one_majority_loses(int one, int other)
     {
         var node = CreateNode(Joint([1, 2, 3], [1, 4, 5]), 1);
         MakeCandidate(node, isPreVote: false);
@@ -108,7 +106,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 5 }, true)]
-    public void In_the_joint_phase_a_read_is_confirmed_by_both_majorities(int[] voters, bool isConfirmed)
+    public void During_joint_consensus_a_read_is_confirmed_by_both_majorities(int[] voters, bool isConfirmed)
     {
         var node = SettledJointLeader();
         node.Read(9);
@@ -120,7 +118,7 @@ public sealed class JointConsensusTests
     [InlineData(new[] { 4 }, false)]
     [InlineData(new[] { 2, 3 }, false)]
     [InlineData(new[] { 2, 5 }, true)]
-    public void In_the_joint_phase_a_leader_steps_down_unless_both_majorities_respond(int[] responders, bool stays)
+    public void During_joint_consensus_a_leader_steps_down_unless_both_majorities_respond(int[] responders, bool stays)
     {
         var node = SettledJointLeader();
         for (var beat = 0; beat < 20; beat++)
@@ -134,7 +132,7 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
-    public void A_leader_elected_in_the_joint_phase_completes_the_change()
+    public void A_leader_elected_during_joint_consensus_completes_the_change()
     {
         var node = CreateLeader(Joint([1, 2, 3], [1, 4, 5]));
         node.Core.Log.LastIndex.ShouldBe(2, "only the no-op has been appended");
@@ -324,7 +322,7 @@ public sealed class JointConsensusTests
         _ => new UpdateContact(CoreCluster.Id(2), CoreCluster.CreateNewcomer(4).Contact),
     };
 
-    /// <summary>Member 1 of five. Its log has one configuration.</summary>
+    /// <summary>Creates member 1 of five, with a single configuration entry in its log.</summary>
     private static CoreNode CreateNode(Membership membership, long term)
     {
         var cluster = CoreCluster.From(

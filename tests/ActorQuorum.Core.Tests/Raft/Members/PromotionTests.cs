@@ -27,7 +27,7 @@ public sealed class PromotionTests
     }
 
     [Fact]
-    public void A_learner_neither_votes_nor_counts()
+    public void A_learner_neither_votes_nor_counts_towards_the_quorum()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);

@@ -111,7 +111,10 @@ public sealed class BackOffTests
         node.Core.Followers[0].NextIndex.ShouldBe(12);
     }
 
-    /// <summary>A leader of term 8 with this log and its own first entry. It has sent its first probes, for index 10.</summary>
+    /// <summary>
+    /// Creates a leader of term 8 whose log has the given terms, followed by its no-op entry. The leader has sent its first probes, for
+    /// index 10.
+    /// </summary>
     private static CoreNode CreateLeader(long[] terms)
     {
         var node = CoreCluster.Of(3, n => n == 1 ? terms : [], _ => 7)[1];

@@ -4,9 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Replication;
 
-/// <summary>
-/// Entries that a majority already has are sent to the other members at a limited rate, so that they do not delay new writes.
-/// </summary>
+/// <summary>Catch-up traffic (entries that a majority already has) is rate limited, so that it does not delay new writes.</summary>
 [Trait("Row", "CO-9")]
 public sealed class CatchUpTests
 {

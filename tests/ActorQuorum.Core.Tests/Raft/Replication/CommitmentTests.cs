@@ -107,8 +107,8 @@ public sealed class CommitmentTests
     [Fact]
     public void An_acknowledgement_from_an_earlier_term_does_not_count()
     {
-        // These entries may have been truncated since. The simulator does not reach this case: a leader would have to lose the end of its
-        // log and its leadership, and win an election again, all before the reply arrives.
+        // The acknowledged entries may have been truncated since. The simulator does not reach this case: a leader would have to lose
+        // its leadership and the end of its log, and then be reelected, all before the reply arrives.
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 3)[1];
         Candidates.MakeLeader(node);
         node.Sync();
@@ -135,7 +135,7 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void Entries_that_match_the_log_of_a_former_leader_need_not_match_the_next_one()
+    public void A_log_match_with_a_former_leader_does_not_carry_over_to_the_next_leader()
     {
         var node = CoreCluster.Of(3, _ => [1, 1, 1], _ => 1)[1];
         node.Receive(node.Peer(2).Appends(1, 3, 1, []));

@@ -4,7 +4,7 @@ using static ActorQuorum.Core.Tests.Harness.SlowFollowers;
 
 namespace ActorQuorum.Core.Tests.Raft.Snapshots;
 
-/// <summary>The entries that are kept before a snapshot are limited in number and size.</summary>
+/// <summary>Compaction retains some entries that the snapshot covers, up to a count limit and a size limit.</summary>
 [Trait("Row", "RP-8")]
 public sealed class CompactionTests
 {
@@ -66,7 +66,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void The_limits_for_a_transfer_do_not_reduce_the_kept_entries()
+    public void Low_retention_limits_for_transfers_do_not_reduce_the_trailing_entries()
     {
         var node = CoreCluster.Of(3, o => o with { TrailingEntries = 5, HeldEntries = 1, HeldSizeBytes = 1 })[1];
         Candidates.MakeSettledLeader(node);
@@ -112,7 +112,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_follower_that_was_disconnected_later_does_not_cause_a_warning()
+    public void A_follower_that_falls_behind_because_of_a_lost_connection_causes_no_retention_warning()
     {
         var node = LeaderOfSlowFollower();
         SlowFollower(node).OutgrewRetention.ShouldBeFalse("this is the follower's first snapshot");

@@ -107,7 +107,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void A_refusal_never_contains_an_index_before_the_base()
+    public void A_refusal_never_hints_at_a_compacted_index()
     {
         var node = Follower();
         ReceiveSnapshot(node, 9, 1);

@@ -60,7 +60,6 @@ internal sealed class VotingCoreRig(VotingOptions options)
             .Select(member => new RosterEntry(member, member.Id == Core.Self.Id ? Core.LastSentSequence : 0))],
         []);
 
-    /// <summary>Finishes all disk writes.</summary>
     public void MakeDurable() => Handle(new EpochDurable(Persists[^1].Sequence));
 
     /// <summary>Advances the time with a tick every 50 ms, and calls <paramref name="beforeTick"/> before each tick.</summary>

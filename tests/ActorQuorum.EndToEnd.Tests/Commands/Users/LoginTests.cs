@@ -11,7 +11,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Users;
 public sealed class LoginTests
 {
     /// <summary>
-    /// A node that has not seen a token before judges it by the login time, so even a token in constant use must be renewed.
+    /// A node that sees a token for the first time measures its age from the login, so even a token in constant use must be renewed.
     /// </summary>
     [Fact]
     public async Task A_token_is_replaced_after_four_minutes_although_it_is_in_use()

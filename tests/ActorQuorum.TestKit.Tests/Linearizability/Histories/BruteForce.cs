@@ -27,7 +27,7 @@ internal static class BruteForce
         }
     }
 
-    /// <summary>Returns the end time of the shortest prefix that has no valid order, or null if the history is linearizable.</summary>
+    /// <summary>Returns the end time of the shortest prefix that cannot be linearized, or null if the history is linearizable.</summary>
     public static long? ShortestPrefix<TState, TInput, TOutput>(
         Model<TState, TInput, TOutput> model, IReadOnlyList<Operation<TInput, TOutput>> history)
         where TInput : notnull =>

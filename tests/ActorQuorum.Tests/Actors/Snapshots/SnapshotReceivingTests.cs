@@ -170,7 +170,7 @@ public sealed class SnapshotReceivingTests
 
     /// <summary>The previous process has written the whole snapshot but flushed nothing. Later the machine crashes.</summary>
     [Fact]
-    public void A_snapshot_completed_before_a_restart_is_flushed_first()
+    public void A_snapshot_received_before_a_restart_is_flushed_before_it_is_installed()
     {
         var (offer, bytes) = CreateOfferedSnapshot();
         using (var part = _rig.Disk.Open(_rig.Snapshots.GetPartPath(offer.Transfer), create: true)) part.Append(bytes);

@@ -205,7 +205,7 @@ public sealed class TxnTests
     }
 
     [Fact]
-    public void A_view_changes_nothing()
+    public void A_view_refuses_transactions_that_can_write()
     {
         foreach (var txn in new[] { Do(Put("a")), Txn([], [], Put("a")), Do(Nested([], [], Delete("a"))) })
         {

@@ -4,7 +4,7 @@ import {toKey, nameNodes} from './names.js';
 import {deleteKey, saveKey} from './store.js';
 import {editable, valueNode} from './values.js';
 
-/** Edits the value of a key. `start` is the value to begin with, if it is not the current one. */
+/** Edits the value of a key. The editor is prefilled with `start`, which defaults to the current value. */
 export function editKey(entry, start) {
   const field = valueField(start ?? entry.value);
   return confirm('Edit the key', [element('p', {class: 'mono'}, nameNodes(entry.key)), field.nodes], {

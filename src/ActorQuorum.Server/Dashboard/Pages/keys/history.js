@@ -24,7 +24,7 @@ export function createKeyHistory(key, restore, signal) {
   return {
     node,
     start(entry) {
-      // If the list is open, add the replaced version at the top. Close a long list instead, so that it does not grow forever.
+      // If the list is open, add the replaced version at the top. At maxVersions, collapse and clear the list instead.
       if (node.open && entry.created === current.created && versions.childElementCount < maxVersions)
         versions.prepend(versionNode(current));
       else [last, node.open] = [entry, false];

@@ -1,4 +1,4 @@
-// The table of keys and folders. A row stays in place when it changes, so it can be read and keeps the focus.
+// The table of keys and folders. Rows are updated in place, so that they do not jump around or lose focus.
 import {element, fill} from '../dom.js';
 import {mark} from '../live.js';
 import {pageAddress, nameNodes} from './names.js';
@@ -111,7 +111,7 @@ export function keyList(folder, keyAddress, open) {
   };
 }
 
-/** The arrow keys go from row to row. */
+/** Moves the focus between rows with the arrow, Home and End keys. */
 function moveFocus(event) {
   const row = event.target.closest('tr');
   const next = {

@@ -1,4 +1,4 @@
-// Browses the keys: folders and keys below a prefix, live, with the selected key beside them.
+// The key browser: a live list of the folders and keys under a prefix, and a side panel for the selected key.
 import {keepAddress} from '../app.js';
 import {element, fill} from '../dom.js';
 import {createKey} from './editing.js';
@@ -164,7 +164,7 @@ export function open(root, parameters) {
     }, typingPause);
   }
 
-  /** Opens a key beside the list, and leaves the list as it is. */
+  /** Opens a key in the side panel without reloading the list. */
   function select(key) {
     history.pushState(null, '', keyAddress(key));
     show(key);
@@ -190,7 +190,6 @@ export function open(root, parameters) {
   }
 }
 
-/** The breadcrumb links to the parent folders. */
 function renderBreadcrumbs(folder) {
   const folders = parentFolders(folder);
   return element('nav', {class: 'trail', 'aria-label': 'Folders'},

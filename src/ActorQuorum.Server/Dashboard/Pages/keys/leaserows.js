@@ -31,7 +31,6 @@ export function lockRow(lock, onChange) {
   };
 }
 
-/** A lease with its keys. */
 export function leaseRow(lease, isSelected, onChange) {
   const [keys, left] = [cell('Keys'), timeLeft()];
   let shown = null;
@@ -81,7 +80,7 @@ function keyLinks(keys) {
 
 const keyLink = key => element('a', {href: pageAddress('keys', {prefix: parentFolders(key).at(-1), key})}, nameNodes(key));
 
-/** A cell. Phones show its title beside it. */
+/** Creates a table cell. On narrow screens, `title` is shown as its label. */
 const cell = (title, ...content) => element('td', {'data-title': title}, element('div', null, content));
 
 /** A cell with a progress bar and the time until the lease expires. */

@@ -68,7 +68,7 @@ export function open(root, parameters) {
     seen = new Map(known.locks.map(lock => [clientId(lock.clients[0]), lock.since]));
   }
 
-  /** Also runs every second, so that the countdown continues between polls. */
+  /** Redraws both tables. A timer also calls this every second, so that the countdowns continue between polls. */
   function show() {
     showLocks(known.locks);
     showLeases(known.leases);

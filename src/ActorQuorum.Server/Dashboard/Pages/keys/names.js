@@ -8,10 +8,9 @@ export const toKey = text => atob(toBase64(text));
 /** Decodes a key, or a part of one. Returns null if it is not text. */
 export const keyText = key => decodeText(fromBase64(btoa(key)));
 
-/** The bytes as hexadecimal digits. */
 export const toHex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
 
-/** The end of the range of all keys with a prefix. A zero byte stands for the end of the store. */
+/** Returns the exclusive end of the range of keys with this prefix. A zero byte means that the range is unbounded. */
 export function prefixEnd(prefix) {
   const head = prefix.replace(/\xff+$/, '');
   return head ? head.slice(0, -1) + String.fromCharCode(head.charCodeAt(head.length - 1) + 1) : '\0';
@@ -26,20 +25,20 @@ export function folderBelow(folder, key) {
   return at < 0 ? null : key.slice(0, at + 1);
 }
 
-/** All folders above a key, from the top. */
+/** Returns the folders that contain a key, outermost first. */
 export function parentFolders(key) {
   const folders = [];
   for (let folder = folderBelow('', key); folder !== null; folder = folderBelow(folder, key)) folders.push(folder);
   return folders;
 }
 
-/** Writes a key for the address bar: as text, or else as 0x and hexadecimal digits. */
+/** Encodes a key as a URL parameter: as text if possible, otherwise in hexadecimal with the prefix 0x. */
 export function toParameter(key) {
   const text = keyText(key);
   return text === null || text.startsWith('0x') ? `0x${toHex(fromBase64(btoa(key)))}` : text;
 }
 
-/** Reads a key from the address bar. */
+/** The inverse of `toParameter`. */
 export function fromParameter(text) {
   return /^0x([0-9a-f]{2})*$/.test(text ?? '')
     ? text.slice(2).replace(/../g, digits => String.fromCharCode(parseInt(digits, 16)))

@@ -3,7 +3,7 @@ import {call, user} from '../api.js';
 import {element} from '../dom.js';
 import {pageAddress, prefixEnd, nameNodes} from './names.js';
 
-/** Links to the keys that the user may read, or null if that is unknown. */
+/** Renders links to the keys that the user may read. Returns null if the permissions cannot be loaded. */
 export async function readableRanges() {
   try {
     const {roles = []} = await call('v3/auth/user/get', {name: user()});

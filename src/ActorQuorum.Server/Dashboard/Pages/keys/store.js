@@ -8,7 +8,7 @@ const timeoutMs = 8000;
 const pageSize = 200;
 const maxRequests = 20;
 
-// The store accepts 128 operations in a transaction.
+// Reads per transaction. The store allows at most 128.
 const batchSize = 100;
 const batchBytes = 256 << 10;
 const previewBytes = 1 << 20;
@@ -23,8 +23,8 @@ export async function ask(path, body, signal) {
 }
 
 /**
- * Reads a page of the keys and folders directly below a prefix. Folders are skipped with one request each, so their size does not matter.
- * The node answers from its own copy, which also works without a leader.
+ * Reads a page of the keys and folders directly below a prefix. Skipping a folder's contents costs at most one request, however many
+ * keys it has. The reads are serializable, so they also work without a leader.
  * @param from Where the page begins, or '' for the first page.
  * @returns {entries, next, revision}: next is where the next page begins, or null.
  */
@@ -86,8 +86,8 @@ export async function readKey(key, revision, signal) {
 }
 
 /**
- * Writes a value if nobody else changed the key since `known` was read; null stands for a key that did not exist.
- * @returns {entry, isSaved}: if it was not saved, entry is the current one, or null.
+ * Writes a value if the key has not changed since `known` was read. If `known` is null, the key must not exist.
+ * @returns {entry, isSaved}: after a conflict, `entry` is the stored entry, or null if the key was deleted.
  */
 export async function saveKey(key, value, known) {
   const put = {key: btoa(key), value, ignore_lease: known !== null};
@@ -117,7 +117,7 @@ export async function readTogether(ranges, signal) {
   return answer.responses.map(response => response.response_range);
 }
 
-/** Converts a KeyValue of the API. */
+/** Converts a KeyValue from the API to the entry format that the pages use. */
 export const toEntry = found => ({
   key: atob(found.key),
   value: found.value ?? '',

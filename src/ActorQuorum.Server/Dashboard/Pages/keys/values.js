@@ -1,4 +1,4 @@
-// Renders values, which can be text or binary, and several megabytes long.
+// Renders stored values, which are passed in as base64 strings. A value can be text or binary, and may be several megabytes long.
 import {fromBase64, decodeText, toBase64} from '../api.js';
 import {element, fill} from '../dom.js';
 import {toHex} from './names.js';
@@ -8,12 +8,12 @@ const previewBytes = 160;
 const rowBytes = 8;
 const maxEditableHex = 16 << 10;
 
-/** The number of bytes. */
+/** The decoded size of a base64 string, in bytes. */
 export const decodedSize = value => value.length / 4 * 3 - (value.match(/=*$/)[0].length);
 
 export const sizeText = bytes => bytes === 1 ? '1 byte' : `${bytes.toLocaleString('en')} bytes`;
 
-/** The beginning of a value in one line. */
+/** Renders the first bytes of a value as a one-line preview. */
 export function preview(value) {
   const bytes = decodePrefix(value, previewBytes);
   const text = decodeText(bytes);
@@ -22,7 +22,7 @@ export function preview(value) {
     : element('bdi', null, text);
 }
 
-/** The value, shortened if it is long, with a button that shows the rest. */
+/** Renders a value. A long value is truncated, and followed by a "Show all" button. */
 export function valueNode(value) {
   const size = decodedSize(value);
   if (size === 0) return element('p', {class: 'muted'}, 'The value is empty.');
@@ -37,7 +37,8 @@ export function valueNode(value) {
 }
 
 /**
- * Converts a value for editing in a text field, and back. Text fields normalize line endings, so `read` restores the original ones.
+ * Prepares a value for editing in a text area. `read` converts the edited text back to base64. It also restores CRLF line endings,
+ * which a text area converts to LF.
  * @returns {text, isHex, read}, or null if the value cannot be edited.
  */
 export function editable(value) {
@@ -57,7 +58,7 @@ function fromHex(typed) {
   return toBase64(Uint8Array.from(digits.match(/../g) ?? [], pair => parseInt(pair, 16)));
 }
 
-/** Returns the first bytes, without splitting a UTF-8 character. */
+/** Decodes at most `max` bytes from the start of a base64 string, without splitting a UTF-8 character. */
 function decodePrefix(value, max) {
   const bytes = fromBase64(value.slice(0, Math.ceil((max + 1) / 3) * 4));
   let end = Math.min(max, bytes.length);

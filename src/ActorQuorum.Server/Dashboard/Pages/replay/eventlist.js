@@ -6,9 +6,9 @@ const maxLines = 40;
 
 /**
  * Creates the list.
- * @param lines The lines of the run.
+ * @param lines The descriptions of the run's events (see `load` in run.js).
  * @param isShown Returns whether the user wants to see a topic.
- * @param onChoose Gets the line that the user clicks.
+ * @param onChoose Called with the line that the user clicks.
  */
 export function createHistory(lines, isShown, onChoose) {
   const list = element('ol', {class: 'history', onclick: event => {
@@ -17,7 +17,7 @@ export function createHistory(lines, isShown, onChoose) {
   }});
   let shown = null;
 
-  /** Shows the last lines before `count`. */
+  /** Shows up to `maxLines` lines that precede index `count`. */
   function draw(count, isForced) {
     if (shown === count && !isForced) return;
     shown = count;

@@ -1,6 +1,6 @@
 // Describes each kind of message between nodes.
 
-/** What messages and sentences are about. Each topic can be hidden. */
+/** The categories by which the user can filter messages and events. */
 export const topics = {
   election: 'Elections',
   log: 'Log',

@@ -5,10 +5,10 @@ const quietMilliseconds = 200;
 const stepMilliseconds = 350;
 
 /**
- * Creates a player. Its position is a time, and the number of events that have happened, because many events have the same time.
+ * Creates a player. Its position consists of a time and an event count, because many events can share a timestamp.
  * @param run The run.
  * @param isShown Returns whether the user wants to see a topic.
- * @param onMove Called after each move, and on each frame while it plays. It returns whether it needs another frame.
+ * @param onMove Called after each position change, and on each frame during playback. Returns true to request another frame.
  */
 export function createPlayer(run, isShown, onMove) {
   const player = {

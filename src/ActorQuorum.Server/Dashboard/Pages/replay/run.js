@@ -5,7 +5,7 @@ import {describeEvents} from './sentences.js';
 
 /**
  * Prepares a recording (RunRecording.cs). All times are microseconds of virtual time.
- * @returns {begin, end, events, states, messages, lines}: `states[i]` is the state before event i. States share what did not change.
+ * @returns {begin, end, events, states, messages, lines}: `states[i]` is the state before event i. States use structural sharing.
  * A line is a sentence that describes one event or a group of related events.
  */
 export function load(recording) {
@@ -18,7 +18,7 @@ export function load(recording) {
   let isGap = true;
 
   function add(event) {
-    // The recording has no events for the ends of pauses.
+    // The recording has no resume events, so add one for each pause that has ended.
     const ended = pauses.filter(({at}) => at <= event.at);
     pauses = pauses.filter(({at}) => at > event.at);
     for (const resume of ended) if (state.nodes[resume.node].pausedUntil === resume.at) add(resume);
@@ -46,7 +46,7 @@ export function load(recording) {
   return {begin, end, events, states, ...traffic.end(events), lines: createLines(events, states)};
 }
 
-/** Returns how many events have happened at a time. */
+/** Returns the number of events at or before `time`. */
 export function countAt(events, time) {
   let [low, high] = [0, events.length];
   while (low < high) {
@@ -96,7 +96,7 @@ function initialState({nodes, cuts}) {
   return {nodes: Object.fromEntries(nodes.map(node => [node.name, node])), cuts: cuts.map(([from, to]) => ({from, to})), caption: null};
 }
 
-/** Returns the state after an event. Events carry absolute values, so it is safe if the state already includes the event. */
+/** Returns the state after an event. Events carry absolute values, not deltas, so applying one twice is harmless. */
 function apply(state, event) {
   const change = (name, values) => ({...state, nodes: {...state.nodes, [name]: {...state.nodes[name], ...values}}});
   switch (event.is) {

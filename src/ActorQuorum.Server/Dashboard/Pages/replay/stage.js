@@ -6,13 +6,13 @@ import {findSides} from './sentences.js';
 const maxLabels = 5;
 const roles = {Leader: 'Leader', Candidate: 'Candidate', PreCandidate: 'Pre-candidate', Follower: 'Follower'};
 
-/** Hues that differ clearly from their neighbours, and from the red of faults. */
+/** The hues of successive terms. Adjacent hues contrast clearly, and red is reserved for faults. */
 const hues = [215, 32, 160, 275, 190, 315, 95];
 
 /** The colour of a term, for style attributes. Before the first term, it is grey. */
 export const termColor = term => term === 0 ? {'--saturation': '0%'} : {'--hue': `${hues[(term - 1) % hues.length]}`};
 
-/** Creates the picture. It calls `onResize` when it must be drawn again. */
+/** Creates the SVG diagram. `onResize` is called when the diagram needs to be redrawn. */
 export function createStage(onResize) {
   const border = svg('path', {class: 'border'});
   const cuts = svg('g', {class: 'cuts'});
@@ -96,7 +96,7 @@ function place(places, names, sides, size) {
   }
 }
 
-/** Returns a point in the direction of an angle. At the distance 1, it is on the ellipse of the nodes. */
+/** Converts polar coordinates to a point. A distance of 1 is on the ellipse where the nodes are placed. */
 const pointAt = (angle, distance, {width, height, radius}) => ({
   x: width / 2 + Math.cos(angle) * distance * (width / 2 - radius - 46),
   y: height / 2 - 8 + Math.sin(angle) * distance * (height / 2 - radius - 30),
@@ -141,7 +141,7 @@ function renderBorder(sides, places, size) {
   }).join('');
 }
 
-/** With two sides, the border passes between their innermost nodes, so that no message within a side crosses it. */
+/** Returns where the border lines meet. With two sides, that is midway between them, so messages within a side never cross. */
 function borderCenter(angles) {
   if (angles.length !== 2) return {angle: 0, distance: 0};
   const [small, large] = angles.toSorted((a, b) => a.length - b.length);
@@ -150,7 +150,7 @@ function borderCenter(angles) {
   return {angle, distance: (Math.min(...distances(small)) + Math.max(...distances(large))) / 2};
 }
 
-/** The cuts that are not part of a border between two sides. A node that never started has no place in the picture. */
+/** Returns the links that are cut in only one direction. Skips nodes that never started, because they are not drawn. */
 function oneWayCuts({nodes, cuts}) {
   const both = new Set(cuts.map(({from, to}) => `${to} ${from}`));
   return cuts.filter(({from, to}) => from in nodes && to in nodes && !both.has(`${from} ${to}`));

@@ -9,8 +9,8 @@ export const formatSeconds = (time, digits = 3) => `${(time / 1e6).toFixed(digit
  * Creates a slider.
  * @param label Its name for screen readers.
  * @param range {begin, end} in microseconds.
- * @param marks {at, kind, text} in the order of time.
- * @param onSeek Gets the chosen time.
+ * @param marks A list of {at, kind, text}, sorted by time.
+ * @param onSeek Called with the selected time.
  */
 export function createTimeline(label, {begin, end}, marks, onSeek) {
   const length = Math.max(end - begin, 1);
