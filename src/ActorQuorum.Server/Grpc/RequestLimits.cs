@@ -41,7 +41,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
                 // gRPC waits for the end anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
-                return read.IsCompleted || (isSmall && isComplete)
+                return read.IsCompleted || result.Refusal.StatusCode != StatusCode.OK || (isSmall && isComplete)
                     ? result
                     : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
             }
