@@ -16,7 +16,7 @@ public sealed record Counterexample
     public required ShownOperation Unplaced { get; init; }
 
     /// <summary>A sample of the partial linearizations that got furthest, each with a different final state.</summary>
-    public required IReadOnlyList<PartialOrder> FurthestOrders { get; init; }
+    public required IReadOnlyList<PartialLinearization> FurthestOrders { get; init; }
 
     /// <summary>Whether every shorter prefix is known to be linearizable. False if a search reached the step limit.</summary>
     public required bool IsShortest { get; init; }
@@ -35,7 +35,7 @@ public sealed record ShownOperation(int Number, int Client, string Text, long Ca
 /// <summary>A partial linearization: a legal sequence that contains only some of the operations.</summary>
 /// <param name="Initial">The initial state.</param>
 /// <param name="Steps">The operations, in the order in which they take effect.</param>
-public sealed record PartialOrder(string Initial, IReadOnlyList<PartialOrderStep> Steps)
+public sealed record PartialLinearization(string Initial, IReadOnlyList<PartialLinearizationStep> Steps)
 {
     /// <summary>The final state, in which none of the remaining operations is legal.</summary>
     public string Final => Steps.Count == 0 ? Initial : Steps[^1].State;
@@ -44,4 +44,4 @@ public sealed record PartialOrder(string Initial, IReadOnlyList<PartialOrderStep
 /// <summary>One step of a partial linearization.</summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="State">The state after the operation.</param>
-public sealed record PartialOrderStep(ShownOperation Operation, string State);
+public sealed record PartialLinearizationStep(ShownOperation Operation, string State);

@@ -32,7 +32,7 @@ internal sealed class SimulatedVoter
     /// <summary>Creates a machine without starting its node.</summary>
     public SimulatedVoter(
         int number, string name, Simulation simulation, VotingNetwork network,
-    Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
+        Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
     {
         (Number, Name, _simulation, _network, _stepped, _stopped) = (number, name, simulation, network, stepped, stopped);
         _clock = new(simulation);

@@ -28,10 +28,10 @@ internal static class CounterexampleWriter
 
         ShownOperation ReturnedAt(int rank) => shown[operations.First(o => o.Return == rank).Call];
 
-        PartialOrder Replay(IReadOnlyList<PlacedOperation<TInput, TOutput>> order)
+        PartialLinearization Replay(IReadOnlyList<PlacedOperation<TInput, TOutput>> order)
         {
             var state = model.Initial;
-            var steps = new List<PartialOrderStep>(order.Count);
+            var steps = new List<PartialLinearizationStep>(order.Count);
             foreach (var o in order)
             {
                 state = model.Step(state, o.Operation.Input, o.Outcome).Next;

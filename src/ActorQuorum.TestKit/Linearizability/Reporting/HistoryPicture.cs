@@ -41,7 +41,7 @@ internal static class HistoryPicture
         Write(page, $"<text x='5' y='11'>{text}</text></svg>\n");
     }
 
-    private static void DrawOrder(StringBuilder page, PictureLayout layout, PartialOrder order, int number)
+    private static void DrawOrder(StringBuilder page, PictureLayout layout, PartialLinearization order, int number)
     {
         var points = layout.Points(order).Select(p => (p.X, Y: PictureLayout.Y(layout.GetRow(p.Operation)) + BarHeight - 6)).ToList();
         Write(page, $"<g class='order o{number}'><polyline points='");

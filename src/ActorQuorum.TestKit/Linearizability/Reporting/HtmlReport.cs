@@ -73,7 +73,7 @@ internal static class HtmlReport
             WriteSteps(page, counterexample.FurthestOrders[i], i, counterexample.Unplaced);
     }
 
-    private static void WriteSteps(StringBuilder page, PartialOrder order, int number, ShownOperation unplaced)
+    private static void WriteSteps(StringBuilder page, PartialLinearization order, int number, ShownOperation unplaced)
     {
         Write(page, $"<table class='steps s{number}'><tr><th>operation</th><th>client</th><th></th><th>state after it</th></tr>\n");
         var skipped = Math.Max(0, order.Steps.Count - MaxOperations);

@@ -45,7 +45,7 @@ internal sealed class PictureLayout
     /// Returns each operation's linearization point, as early as its call and its predecessor allow. Operations that fall between the
     /// same two events are evenly spaced.
     /// </summary>
-    public IEnumerable<(ShownOperation Operation, double X)> Points(PartialOrder order)
+    public IEnumerable<(ShownOperation Operation, double X)> Points(PartialLinearization order)
     {
         var slot = 0;
         var slots = order.Steps.Select(s => (s.Operation, Slot: slot = Math.Max(slot, s.Operation.CallEvent)));

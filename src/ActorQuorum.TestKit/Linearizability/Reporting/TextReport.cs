@@ -35,7 +35,7 @@ internal static class TextReport
             WriteLine(text, $"  {(operation == counterexample.Unplaced ? '!' : ' ')} {FormatRow(operation)}");
     }
 
-    private static void WriteOrder(StringBuilder text, PartialOrder order, ShownOperation unplaced)
+    private static void WriteOrder(StringBuilder text, PartialLinearization order, ShownOperation unplaced)
     {
         var skipped = Math.Max(0, order.Steps.Count - MaxSteps);
         var steps = order.Steps.Skip(skipped).Select(s => $"#{s.Operation.Number} {s.Operation.Text}");

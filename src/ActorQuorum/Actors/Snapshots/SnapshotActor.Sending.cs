@@ -33,7 +33,7 @@ internal sealed partial class SnapshotActor
     private static readonly TimeSpan ProgressTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ByteRateLimiter _sendRate;
-    private readonly SortedDictionary<MemberId, Transfer> _transfers = [];
+    private readonly SortedDictionary<MemberId, OutgoingTransfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
     /// <summary>
@@ -90,7 +90,7 @@ internal sealed partial class SnapshotActor
 
     private void Begin(MemberId to, long term, SnapshotFile snapshot)
     {
-        var transfer = new Transfer(to, term, snapshot, _files.Open(snapshot), _context.Now);
+        var transfer = new OutgoingTransfer(to, term, snapshot, _files.Open(snapshot), _context.Now);
         _transfers[to] = transfer;
         _logger.LogInformation(
             "{Node} sends {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
@@ -125,11 +125,11 @@ internal sealed partial class SnapshotActor
     /// How long a transfer may stall. There is a limit because other followers may be queued. A follower that has received all
     /// bytes gets extra time to verify the snapshot.
     /// </summary>
-    private static TimeSpan GetProgressTimeout(Transfer transfer) => transfer.Acknowledged < transfer.SizeBytes
+    private static TimeSpan GetProgressTimeout(OutgoingTransfer transfer) => transfer.Acknowledged < transfer.SizeBytes
         ? ProgressTimeout
         : ProgressTimeout + TimeSpan.FromSeconds(transfer.SizeBytes / MinReadBytesPerSecond);
 
-    private void Continue(Transfer transfer, TimeSpan now)
+    private void Continue(OutgoingTransfer transfer, TimeSpan now)
     {
         // Send the offer again if an acknowledgment or the final confirmation is overdue. Either a message was lost or the
         // follower is busy.
@@ -149,7 +149,7 @@ internal sealed partial class SnapshotActor
         _disk.Run(() => transfer.File.Read(offset, chunk), () => OnRead(transfer, offset, chunk));
     }
 
-    private void Offer(Transfer transfer, TimeSpan now)
+    private void Offer(OutgoingTransfer transfer, TimeSpan now)
     {
         if (now < transfer.NextOffer) return;
         var metadata = transfer.Snapshot.Header.Metadata;
@@ -159,7 +159,7 @@ internal sealed partial class SnapshotActor
             transfer.NextOffer = now + OfferPeriod;
     }
 
-    private void OnRead(Transfer transfer, long offset, byte[] chunk)
+    private void OnRead(OutgoingTransfer transfer, long offset, byte[] chunk)
     {
         transfer.IsReading = false;
 
@@ -175,7 +175,7 @@ internal sealed partial class SnapshotActor
         transfer.Next += chunk.Length;
     }
 
-    private bool IsCurrent(Transfer transfer) => _transfers.GetValueOrDefault(transfer.To) == transfer;
+    private bool IsCurrent(OutgoingTransfer transfer) => _transfers.GetValueOrDefault(transfer.To) == transfer;
 
     private void OnProgress(MemberId from, SnapshotProgress progress)
     {
@@ -192,7 +192,7 @@ internal sealed partial class SnapshotActor
         }
     }
 
-    private void Advance(Transfer transfer, long offset)
+    private void Advance(OutgoingTransfer transfer, long offset)
     {
         if (offset > transfer.Acknowledged) transfer.LastAdvance = transfer.LastProgress = _context.Now;
         if (transfer.IsAnswered)
@@ -217,7 +217,7 @@ internal sealed partial class SnapshotActor
         transfer.Acknowledged = transfer.Next = offset;
     }
 
-    private void OnDamaged(Transfer transfer, SnapshotProgress progress)
+    private void OnDamaged(OutgoingTransfer transfer, SnapshotProgress progress)
     {
         _logger.LogWarning(
             "A snapshot for {Member} was damaged in transit ({Reason}). It is sent again from byte {Offset}.",
@@ -241,10 +241,10 @@ internal sealed partial class SnapshotActor
     /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to damaged bytes that the
     /// follower kept from an earlier attempt. A second one means that this node's file is damaged.
     /// </summary>
-    private static bool IsDamagedOnDisk(Transfer transfer, SnapshotProgress damaged) =>
+    private static bool IsDamagedOnDisk(OutgoingTransfer transfer, SnapshotProgress damaged) =>
         damaged.Offset == 0 && transfer.Acknowledged > 0 && ++transfer.DamagedTransfers > 1;
 
-    private void DiscardSnapshot(Transfer transfer)
+    private void DiscardSnapshot(OutgoingTransfer transfer)
     {
         _logger.LogError(
             "The snapshot of {Node} up to entry {Index} is damaged on disk. The node takes a new one. Check {Path} and the disk.",
@@ -257,7 +257,7 @@ internal sealed partial class SnapshotActor
     private static string GetSanitizedDetail(SnapshotProgress progress) =>
         progress.Detail is { Length: > 0 } detail ? PeerGate.Sanitize(detail) : "it gave no reason";
 
-    private void OnDelivered(Transfer transfer)
+    private void OnDelivered(OutgoingTransfer transfer)
     {
         End(transfer);
         _logger.LogInformation(
@@ -265,14 +265,14 @@ internal sealed partial class SnapshotActor
         _context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
     }
 
-    private void Fail(Transfer transfer, string why)
+    private void Fail(OutgoingTransfer transfer, string why)
     {
         End(transfer);
         _logger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", _node.NameOf(transfer.To), why);
         _context.Election.Tell(new SnapshotFailed(transfer.To));
     }
 
-    private void End(Transfer transfer)
+    private void End(OutgoingTransfer transfer)
     {
         _transfers.Remove(transfer.To);
         // Close the file on the disk thread, because a read may still be in progress there.

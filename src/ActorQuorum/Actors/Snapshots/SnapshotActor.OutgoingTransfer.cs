@@ -7,7 +7,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <content>The state of a snapshot that is sent to a follower.</content>
 internal sealed partial class SnapshotActor
 {
-    private sealed class Transfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
+    private sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
     {
         public MemberId To { get; } = to;
 
