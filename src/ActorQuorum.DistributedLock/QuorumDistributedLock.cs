@@ -22,7 +22,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     public async ValueTask<QuorumDistributedLockHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
-            ?? throw new TimeoutException($"The lock {Name} did not become free within {timeout}.");
+            ?? throw new TimeoutException($"The lock {Name} could not be acquired within {timeout}.");
 
     /// <summary>Acquires the lock if it is free or becomes free within the timeout.</summary>
     /// <param name="timeout">How long to wait for the lock.</param>

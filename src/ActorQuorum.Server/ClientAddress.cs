@@ -46,5 +46,5 @@ internal static class ClientAddress
         cause.InnerException is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
             ? new IOException(
                 $"The {kind} {address} is in use: another program is listening on it. Stop it, or configure a different {kind}.", cause)
-            : new IOException($"Cannot listen at the {kind} {address}: {cause.Message} Use one of this machine's addresses.", cause);
+            : new IOException($"Cannot listen on the {kind} {address}: {cause.Message} Use one of this machine's addresses.", cause);
 }

@@ -19,7 +19,7 @@ internal sealed class VotingInstruments : IDisposable
         Gauge("actorquorum.voting.epoch", "{epoch}", "The epoch that this node accepted last.", () => view.Status.Epoch);
         Gauge("actorquorum.voting.connected", "{node}", "Other nodes that this node is connected with.", () => view.Status.Connected.Count);
         Gauge(
-            "actorquorum.voting.lost", "{node}", "Nodes that disappeared without a goodbye and have not returned.",
+            "actorquorum.voting.lost", "{node}", "Nodes that disappeared without notice and have not returned.",
             () => view.Status.Lost.Count);
         Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role or its master.", () => view.Changes);
         Counter("actorquorum.discovery.announcements", "{datagram}", "Datagrams in which this node announced itself.", () => tally.Sent);

@@ -156,7 +156,7 @@ public sealed class VotingNode : IAsyncDisposable
         environment.Open(actors);
         discovery.Start(actors.OnDiscovered);
         logger.LogInformation(
-            "{Node} listens at {Address}, and looks for other nodes at {Broadcast}",
+            "{Node} is listening on {Address} and looking for other nodes at {Broadcast}",
             self.Name, PeerContact.GetAddress(self).Address, VotingStartup.GetBroadcastEndPoint(options));
         return new(environment, actors, discovery, epochs, ending, roles, logger);
     }
@@ -166,7 +166,8 @@ public sealed class VotingNode : IAsyncDisposable
     {
         await Task.WhenAny(_ending.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
         var stop = _ending.Task.IsCompletedSuccessfully ? await _ending.Task.ConfigureAwait(false) : null;
-        if (_environment.Lifetime.Failure is { } cause) _logger.LogCritical(cause, "{Node} stops: {Cause}", Status.Name, cause.Message);
+        if (_environment.Lifetime.Failure is { } cause)
+            _logger.LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
         _actors.StopClock();
         _actors.View.Close();
 

@@ -38,7 +38,7 @@ internal static class VotingStartup
             {
                 var socket = await PeerSockets.ListenAsync(new HostAndPort(options.ListenAddress, port), cancellationToken)
                     .ConfigureAwait(false);
-                if (port != options.Port) logger.LogWarning("Port {Busy} is in use; {Port} is used instead", options.Port, port);
+                if (port != options.Port) logger.LogWarning("Port {Busy} is in use; using port {Port} instead", options.Port, port);
                 return socket;
             }
             catch (IOException e) when (
@@ -108,10 +108,10 @@ internal static class VotingStartup
     {
         if (election.Heartbeat < TimeSpan.FromMilliseconds(5) || election.StopActing < 2 * election.Heartbeat)
             throw new ArgumentException(
-                "the heartbeat must be at least 5 ms, and stop-acting must be at least two heartbeats.", nameof(election));
+                "the heartbeat must be at least 5 ms, and 'stop-acting' must be at least two heartbeats.", nameof(election));
         if (election.Lost < election.StopActing + election.Heartbeat)
             throw new ArgumentException(
-                "lost must be at least stop-acting plus a heartbeat, or two masters could act at the same time.", nameof(election));
+                "'lost' must be at least 'stop-acting' plus 'heartbeat', or two masters could act at the same time.", nameof(election));
     }
 
     /// <summary>

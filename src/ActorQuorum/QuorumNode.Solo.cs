@@ -87,7 +87,7 @@ public sealed partial class QuorumNode : ISoloNode
         if (_options.Storage == StorageKind.Memory)
         {
             return $"{_options.Name} stores nothing on disk (storage = memory), so it cannot restart with its data. "
-                + "Save a snapshot (aq snapshot save), and restore it into the data directory of a node with storage = disk.";
+                + "Run `aq snapshot save`, and restore the snapshot into the data directory of a node with storage = disk.";
         }
 
         return Status.LastIndex > 0
@@ -102,7 +102,7 @@ public sealed partial class QuorumNode : ISoloNode
         {
             return $"{_options.Name} shares its cluster with other members ({string.Join(", ", others)}), "
                 + "which rely on its votes and entries. "
-                + "Stop the node and run aq reset, or make it a cluster of one first (solo).";
+                + "Stop the node and run `aq reset`, or first make it a single-node cluster with `aq solo`.";
         }
 
         return _options.Storage == StorageKind.Memory

@@ -193,7 +193,7 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
     private Task FailAsync(Exception cause)
     {
-        _services.Logger.LogCritical(cause, "{Node} stops: {Cause}", _options.Name, cause.Message);
+        _services.Logger.LogCritical(cause, "{Node} is stopping: {Cause}", _options.Name, cause.Message);
         _completion.TrySetException(cause);
         _ended.TrySetResult();
         return StopAsync();

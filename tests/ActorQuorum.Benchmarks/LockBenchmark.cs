@@ -5,8 +5,8 @@ using ActorQuorum.Locks;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Compares acquiring and releasing an uncontended lock with two puts, which also take two commits. Uses three nodes in one
-/// process, each with its own log on disk.
+/// Measures the time to acquire and release an uncontended lock. That takes two commits, so the baseline is two puts.
+/// Runs three nodes in one process, each with its own log on disk.
 /// </summary>
 internal static class LockBenchmark
 {

@@ -39,7 +39,7 @@ internal static class VoteBenchmark
     {
         foreach (var name in (string[])["A", "B", "C"]) network.Start(name);
         var windowEnds = TimeSpan.MaxValue;
-        foreach (var node in network.Running) windowEnds = Min(windowEnds, await node.WaitForLineAsync("listens at") + Window);
+        foreach (var node in network.Running) windowEnds = Min(windowEnds, await node.WaitForLineAsync("is listening on") + Window);
         return (await WaitForAgreementAsync(network) - windowEnds).TotalSeconds;
     }
 

@@ -48,7 +48,7 @@ public sealed class ClusterPageTests(Browser browser)
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
         await WaitForHeadingAsync(page, "Healthy");
         await cluster.StopAsync("n1");
-        await WaitForHeadingAsync(page, "This node does not answer");
+        await WaitForHeadingAsync(page, "This node is not responding");
         await cluster.StartAsync("n1");
         await WaitForHeadingAsync(page, "Healthy");
     }
@@ -62,9 +62,9 @@ public sealed class ClusterPageTests(Browser browser)
             await page.Clock.InstallAsync();
             await page.RouteAsync(Overview, _ => Task.CompletedTask);
         });
-        await page.GetByText("Asking the node").WaitForAsync();
+        await page.GetByText("Connecting to the node").WaitForAsync();
         await page.Clock.FastForwardAsync(SilenceMilliseconds);
-        await WaitForHeadingAsync(page, "This node does not answer");
+        await WaitForHeadingAsync(page, "This node is not responding");
         await page.UnrouteAsync(Overview);
         await WaitForHeadingAsync(page, "Healthy");
     }

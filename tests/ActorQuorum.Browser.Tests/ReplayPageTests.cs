@@ -71,7 +71,7 @@ public sealed partial class ReplayPageTests(Browser browser)
     {
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);
         var page = await browser.OpenAsync(server.Address + "#/replay?seed=4&nodes=3&duration=9&faults=none");
-        await page.GetByLabel("Start of the shown part").PressAsync("End");
+        await page.GetByLabel("Start of the visible range").PressAsync("End");
         await page.WaitForURLAsync(Part());
     }
 

@@ -27,7 +27,7 @@ public sealed class EtcdServerTests
     public async Task An_address_of_another_machine_is_refused()
     {
         var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), "192.0.2.1:2379"));
-        error.Message.ShouldStartWith("Cannot listen at the client address 192.0.2.1:2379: ");
+        error.Message.ShouldStartWith("Cannot listen on the client address 192.0.2.1:2379: ");
     }
 
     [Theory]

@@ -62,7 +62,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     {
         var actor = system.ActorOf(props(role.Term), $"{name}-{role.Term}");
         Task stopped = actor.WatchAsync(CancellationToken.None);
-        _log.Info("The singleton {0} starts as {1}", name, actor.Path);
+        _log.Info("The singleton {0} is starting as {1}", name, actor.Path);
         long revision;
         try
         {
@@ -119,7 +119,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {
-            _log.Debug("The path of the singleton {0} was not deleted: {1}", name, error.Message);
+            _log.Debug("Could not delete the path of the singleton {0}: {1}", name, error.Message);
         }
     }
 }

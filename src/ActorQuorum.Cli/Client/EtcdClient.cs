@@ -22,7 +22,7 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>etcd's error for a call that needs a user.</summary>
     public const string NoUserMessage = "etcdserver: user name is empty";
 
-    public static readonly string NoUserAdvice = $"The cluster needs a user: pass --user, or set {Login.Variable}.";
+    public static readonly string NoUserAdvice = $"The cluster requires authentication: pass --user, or set {Login.Variable}.";
 
     private readonly EndpointGroup _group = new(
         [.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], login is not null);
@@ -135,7 +135,7 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
             e),
         _ => new(
             ExitCode.OutcomeUnknown,
-            $"outcome unknown: {e.Address}: {e.Message}. The write may take effect, now or later: read the key before you repeat it.",
+            $"outcome unknown: {e.Address}: {e.Message}. The write may take effect, now or later: read the key before you retry.",
             e),
     };
 }

@@ -10,7 +10,8 @@ internal static class PasswordPrompt
     /// <exception cref="CommandFailedException">There is no terminal.</exception>
     public static string Ask(string user) => Console.IsInputRedirected
         ? throw new CommandFailedException(
-            ExitCode.Usage, $"no terminal to ask for the password of {user}: pass --user {user}:PASSWORD, or set {Login.Variable}.")
+            ExitCode.Usage,
+            $"cannot prompt for the password of {user} without a terminal: pass --user {user}:PASSWORD, or set {Login.Variable}.")
         : Prompt($"Password for {user}: ");
 
     /// <summary>Asks for a new password twice. Without a terminal, reads the first line of standard input.</summary>

@@ -19,7 +19,7 @@ internal static class TlsFiles
         public static TlsClient Default => TlsClient.CreateDefault(Names);
 
         /// <summary>Loads the given files, falling back to the environment variable for each omitted option.</summary>
-        /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>
+        /// <returns>Null if no files are specified. In that case, TLS is used only for https:// endpoints.</returns>
         /// <exception cref="CommandFailedException">A file cannot be used.</exception>
         public static TlsClient? Load(string? authority = null, string? certificate = null, string? key = null)
         {

@@ -52,7 +52,7 @@ internal static class ClusterControl
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
-                $"no `aq cluster` of this user is running in {directory}. Start one, or specify its directory with --data-dir.",
+                $"`aq cluster` is not running in {directory} as the current user. Start it, or specify its directory with --data-dir.",
                 e);
         }
 

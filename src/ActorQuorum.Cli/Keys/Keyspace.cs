@@ -39,7 +39,7 @@ internal sealed class Keyspace
         var name = result.Tokens[0].Value;
         if (name.Length is > 0 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
             return Named(name);
-        result.AddError($"--namespace '{name}': a name has 1 to {MaxNameLength} letters, digits, dots, dashes and underscores.");
+        result.AddError($"--namespace '{name}': the name must have 1 to {MaxNameLength} letters, digits, dots, dashes and underscores.");
         return Default;
     }
 

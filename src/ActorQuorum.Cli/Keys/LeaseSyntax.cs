@@ -59,5 +59,5 @@ internal static class LeaseSyntax
         return id == 0 || id > long.MaxValue ? null : isNegative ? -(long)id : (long)id;
     }
 
-    private static string InvalidId(string word) => $"'{word}' is not the id of a lease, such as 32695410dcc0ca06.";
+    private static string InvalidId(string word) => $"'{word}' is not a lease id such as 32695410dcc0ca06.";
 }

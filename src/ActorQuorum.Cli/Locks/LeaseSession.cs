@@ -61,7 +61,7 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
             if (lease.Lost.IsCancellationRequested) throw CreateLostException();
             return _signals.Requested.IsCancellationRequested
                 ? null
-                : throw new CommandFailedException(ExitCode.Failed, $"another client has {subject}");
+                : throw new CommandFailedException(ExitCode.Failed, $"another client holds {subject}");
         }
         finally
         {

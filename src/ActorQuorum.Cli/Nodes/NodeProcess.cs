@@ -65,7 +65,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         if (await TryStopAsync(requestedAgain))
             _logger.LogInformation("stopped");
         else if (requestedAgain.IsCompleted)
-            _logger.LogWarning("asked to stop again: exiting. The log on disk stays intact");
+            _logger.LogWarning("received a second stop request: exiting. The log on disk stays intact");
         else
             _logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
     }

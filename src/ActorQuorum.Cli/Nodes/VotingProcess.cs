@@ -66,7 +66,7 @@ internal sealed class VotingProcess
 
         var isGoodbye = await stop.Requested == StopRequest.HandOver;
         await WaitForStopAsync(isGoodbye ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
-        if (!isGoodbye) _logger.LogInformation("{Node} has stopped without a goodbye. The other nodes will consider it lost", name);
+        if (!isGoodbye) _logger.LogInformation("{Node} stopped without notifying the other nodes. They will consider it lost", name);
         return ExitCode.Ok;
     }
 
@@ -97,7 +97,7 @@ internal sealed class VotingProcess
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"the node stopped itself: {e.Message}", e);
+            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
         }
     }
 }

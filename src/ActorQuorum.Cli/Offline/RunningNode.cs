@@ -40,7 +40,7 @@ internal sealed class RunningNode : IDisposable
             ? dump
             : throw new CommandFailedException(ExitCode.Failed, string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_inUse.Message} Another node answers at its address {_endpoint.Address}: "
+                $"{_inUse.Message} A different node is responding at its address {_endpoint.Address}: "
                 + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed."));
     }
 
@@ -64,7 +64,7 @@ internal sealed class RunningNode : IDisposable
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
-                $"{_inUse.Message} No node answers at its address {_endpoint.Address}: {e.Message}. Nothing was changed.",
+                $"{_inUse.Message} No node is responding at its address {_endpoint.Address}: {e.Message}. Nothing was changed.",
                 e);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable)

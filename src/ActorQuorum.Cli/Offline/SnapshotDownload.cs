@@ -44,7 +44,7 @@ internal static class SnapshotDownload
                     left = piece.RemainingBytes;
                     await file.WriteAsync(piece.Blob.Memory, cancellationToken);
                 }, cancellationToken);
-                if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, "the snapshot ended too early");
+                if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, "the snapshot download was incomplete");
                 file.Flush(flushToDisk: true);
             }
 

@@ -78,7 +78,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         // Reject cross-site requests, so that other sites cannot consume CPU time.
         if (context.Request.Headers["Sec-Fetch-Site"] is { Count: > 0 } site && site != "same-origin" && site != "none")
         {
-            await RefuseAsync(context, StatusCodes.Status403Forbidden, "Only the page of this server can start runs.");
+            await RefuseAsync(context, StatusCodes.Status403Forbidden, "Runs can be started only from this server's own page.");
             return;
         }
 

@@ -65,7 +65,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
             CultureInfo.InvariantCulture,
             $"reached: {_coverage.Masterships} masterships, {_coverage.StepDowns} step-downs, "
             + $"{_coverage.LeasesLost} of them by timeout, {_coverage.Formations} formations, "
-            + $"{_coverage.FormationSwitches} switches of the formation, {_coverage.Waits} waits for a majority, "
+            + $"{_coverage.FormationSwitches} formation switches, {_coverage.Waits} waits for a majority, "
             + $"{_coverage.MinorityStops} stops in a minority, {_coverage.SplitStops} in a split, "
             + $"{_coverage.Dispatches} dispatched, {_coverage.NamesRefused} refused because of their name, "
             + $"{_coverage.Faults} faults, {_coverage.Messages} messages; "

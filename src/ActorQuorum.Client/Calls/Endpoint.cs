@@ -152,7 +152,7 @@ internal sealed class Endpoint : IDisposable
 
     private string RefusalText => _tls is null
         ? $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}"
-        : $"it closes the connection. If it needs a certificate, specify {_names.Certificate} and {_names.Key}";
+        : $"it closed the connection. If it requires a client certificate, specify {_names.Certificate} and {_names.Key}";
 
     private static string GetMessage(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
 

@@ -16,7 +16,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     private static readonly TimeSpan s_retryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Yields the responses that contain events, until cancelled.</summary>
-    /// <exception cref="CompactedException">The next changes were compacted.</exception>
+    /// <exception cref="CompactedException">The next revision to read has been compacted.</exception>
     /// <exception cref="CallFailedException">The watch was rejected, or could not be resumed on any node.</exception>
     public async IAsyncEnumerable<WatchResponse> ReadAsync(
         WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -100,7 +100,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response, string reason)
     {
         if (response.CompactRevision > 0)
-            return new CompactedException($"the changes from revision {request.StartRevision} on were compacted", response.CompactRevision);
+            return new CompactedException(
+                $"cannot watch from revision {request.StartRevision}: it has been compacted", response.CompactRevision);
         return new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
     }
 }

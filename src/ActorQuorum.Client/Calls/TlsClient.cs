@@ -25,7 +25,7 @@ internal sealed class TlsClient
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
 
-    /// <returns>Null if there are no files, so that only https:// endpoints use TLS.</returns>
+    /// <returns>Null if no files are specified. In that case, TLS is used only for https:// endpoints.</returns>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
     public static TlsClient? Read(string? authority, string? certificate, string? key, TlsSettingNames names)
     {
@@ -91,8 +91,8 @@ internal sealed class TlsClient
         if (presented is not X509Certificate2 certificate) return "it has no certificate";
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
-                certificate, chain, "its certificate is not meant for servers",
-                $"no trusted authority has signed its certificate: specify the certificate authority with {_names.Authority}")
+                certificate, chain, "its certificate is not valid for server authentication",
+                $"its certificate is not signed by a trusted CA: specify the certificate authority with {_names.Authority}")
             : $"its certificate is not for {host}, but for {string.Join(", ", GetHosts(certificate))}";
     }
 

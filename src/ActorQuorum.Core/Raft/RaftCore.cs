@@ -141,7 +141,7 @@ internal sealed partial class RaftCore
 
     private void ChangeState(HardState state)
     {
-        Invariant.Check(state.Term >= _state.Term, $"the term falls from {_state.Term} to {state.Term}");
+        Invariant.Check(state.Term >= _state.Term, $"the term decreased from {_state.Term} to {state.Term}");
         Invariant.Check(
             state.Term > _state.Term || _state.Vote.IsNone || state.Vote == _state.Vote,
             $"the vote of term {_state.Term} changes from {_state.Vote} to {state.Vote}");

@@ -158,7 +158,7 @@ internal sealed partial class VotingCore
         Resign(cause);
         if (_options.OnMinority == OnMinority.Stop)
         {
-            BeginLeaving(VotingStopReason.MoreLostThanLive, $"It dispatches because {cause}");
+            BeginLeaving(VotingStopReason.MoreLostThanLive, $"It is dispatching because {cause}");
             return true;
         }
 

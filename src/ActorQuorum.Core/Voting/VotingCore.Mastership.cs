@@ -88,7 +88,7 @@ internal sealed partial class VotingCore
             : FollowedMaster() is { } followed ? (VotingRole.Slave, followed, AnnouncedClaim.Epoch)
             : (VotingRole.None, null, _roleEpoch);
         if (role == Role && master == Master && epoch == _roleEpoch) return;
-        if (cause.Length == 0) cause = role == VotingRole.None ? "no master answers" : "a master acts";
+        if (cause.Length == 0) cause = role == VotingRole.None ? "no master is responding" : "a master is active";
         var isNewMaster = role != Role || master != Master || epoch.Formation != _roleEpoch.Formation;
         _effects.RoleChanges.Add(new(Role, role, master, epoch, cause));
         (Role, Master, _roleEpoch) = (role, master, epoch);

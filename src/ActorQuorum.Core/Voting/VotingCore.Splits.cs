@@ -45,7 +45,7 @@ internal sealed partial class VotingCore
             + $"{_tally[winner]} for {FindMember(winner)?.Name ?? "another"}, and only the largest group stays.";
         if (_options.OnMinority == OnMinority.Stop)
         {
-            BeginLeaving(VotingStopReason.NoMajority, $"It dispatches because {cause}");
+            BeginLeaving(VotingStopReason.NoMajority, $"It is dispatching because {cause}");
             return;
         }
 

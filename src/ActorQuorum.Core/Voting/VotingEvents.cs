@@ -17,7 +17,7 @@ internal sealed record MemberReturned(VotingMember Member, int Connected) : Voti
 /// <summary>A member went silent. Logged as "A lost connection from B".</summary>
 internal sealed record MemberLost(VotingMember Member, TimeSpan Silence, int Live, int Lost) : VotingEvent;
 
-/// <summary>A member said goodbye. Logged as "B dispatched".</summary>
+/// <summary>A member said goodbye. Logged as "B left gracefully".</summary>
 internal sealed record MemberDispatched(VotingMember Member) : VotingEvent;
 
 /// <summary>A member joined another formation.</summary>

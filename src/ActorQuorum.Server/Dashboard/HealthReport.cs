@@ -60,7 +60,7 @@ internal sealed class HealthReport
         {
             Health.Good => "Healthy",
             Health.Impaired => "Working, but needs attention",
-            _ => "Clients are refused",
+            _ => "Client requests are being refused",
         };
         var spare = ReadyVoters - QuorumSize;
         return (worst, headline, spare switch
@@ -79,14 +79,14 @@ internal sealed class HealthReport
         {
             return _members.Any(member => member.Summary is null)
                 ? (Health.Bad, "Waiting for all members", "The first start of a cluster needs every member. Later ones need a majority.")
-                : (Health.Impaired, "Starting", "The members are founding the cluster.");
+                : (Health.Impaired, "Starting", "The members are bootstrapping the cluster.");
         }
 
         if (ReadyVoters < QuorumSize)
         {
             Add(
                 Health.Impaired, "Are the missing members lost for good?",
-                "If so, use aq recover to create a new cluster from a surviving node (docs/guides/replace-a-lost-member.md).");
+                "If so, use `aq recover` to create a new cluster from a surviving node (docs/guides/replace-a-lost-member.md).");
             return (Health.Bad, "No quorum",
                 $"{ReadyVoters} of {Voters} voting members can be reached from here, and {QuorumSize} are needed. Clients cannot write.");
         }
@@ -108,7 +108,7 @@ internal sealed class HealthReport
                     "Wait until a majority of the others has accepted it.");
             else if (member.Role == "silent")
                 Add(
-                    Health.Impaired, $"{name} is connected, but does not answer.",
+                    Health.Impaired, $"{name} is connected, but is not responding.",
                     "It may be overloaded or running a different version. Check its log.");
             else if (member.Summary is null)
                 Add(Health.Impaired, $"{name} cannot be reached.", $"Start it, or check the network between this node and {peer}.");
@@ -116,7 +116,7 @@ internal sealed class HealthReport
 
         string[] versions = [.. _members.Select(member => member.Summary?.Version).OfType<string>().Distinct()];
         if (versions.Length > 1)
-            Add(Health.Good, $"The members run different versions: {string.Join(", ", versions)}.", "Update the remaining ones soon.");
+            Add(Health.Good, $"The members are running different versions: {string.Join(", ", versions)}.", "Finish the upgrade soon.");
     }
 
     private void CheckSpace()
@@ -150,7 +150,7 @@ internal sealed class HealthReport
         else if (name.Length > 0)
             Add(
                 Health.Impaired, $"The data on {name} differs from the majority's.",
-                $"{name} replaces its data automatically. Check its memory and its disk.");
+                $"{name} will replace its data automatically. Check its memory and its disk.");
         else
             Add(
                 Health.Bad, "The members have different data, and no majority agrees. Reads and writes are refused.",

@@ -162,7 +162,7 @@ internal sealed class HostedApi : IDisposable
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))
         {
             _log.LogInformation(
-                "{Node} reports the client address {Client}, but this program listens at {Addresses}. "
+                "{Node} reports the client address {Client}, but this program is listening on {Addresses}. "
                 + "If clients cannot connect, change one of them",
                 _options.Name, client, string.Join(", ", addresses));
         }

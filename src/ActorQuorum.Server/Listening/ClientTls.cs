@@ -80,7 +80,7 @@ internal sealed class ClientTls
 
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
-                presented, chain, "its certificate is not meant for clients",
+                presented, chain, "its certificate is not valid for client authentication",
                 "its certificate is not signed by an authority in server.tls.authority") + $": {presented.Subject}"
             : null;
     }
@@ -97,7 +97,7 @@ internal sealed class ClientTls
         var isCertificateAlert = text.Contains("alert", StringComparison.Ordinal)
             && (text.Contains("certificate", StringComparison.Ordinal) || text.Contains("unknown ca", StringComparison.Ordinal));
         return isCertificateAlert
-            ? $"it refuses the certificate of this node ({text}): "
+            ? $"it rejected this node's certificate ({text}): "
                 + "configure the client to trust the certificate authority, and use a host name from the certificate"
             : $"the TLS handshake failed: {text}";
     }

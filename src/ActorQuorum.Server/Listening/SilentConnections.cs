@@ -32,7 +32,7 @@ internal sealed class SilentConnections
             _connections.Remove(first);
         }
 
-        oldest.Abort(new ConnectionAbortedException("The connection has sent no data, and another client needs its place."));
+        oldest.Abort(new ConnectionAbortedException("The connection has sent no data, and another client needs its slot."));
         return true;
     }
 }

@@ -47,8 +47,8 @@ internal sealed class NetworkEndpoint(
     public void NotifyPeerLost(MemberId peer) => actors.Node.Tell(new PeerLost(peer));
 
     /// <summary>
-    /// Whether the production code accepts messages from the caller. The result is cached, because it stays the same while both
-    /// processes run. The set of peers can change, so <see cref="IsPeer"/> checks that separately.
+    /// Returns whether the real <see cref="PeerGate"/> accepts the sender's identity. The result is cached, because an identity is
+    /// fixed for the life of a process. Membership can change at any time, so <see cref="IsPeer"/> checks it separately.
     /// </summary>
     public bool Admits(NetworkEndpoint caller)
     {

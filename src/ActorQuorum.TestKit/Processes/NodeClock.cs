@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>The clock of a node. Its speed can differ slightly from virtual time.</summary>
+/// <summary>A simulated node's clock, which can run slightly faster or slower than the simulation's clock.</summary>
 internal sealed class NodeClock(Simulation simulation) : TimeProvider
 {
     private const long Million = 1_000_000;
@@ -35,7 +35,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var process = Process ?? throw new InvalidOperationException("timers belong to a running process");
+        var process = Process ?? throw new InvalidOperationException("cannot create a timer, because the node's process is not running");
         var timer = new NodeTimer(() => callback(state), process, period);
         timer.Change(dueTime, period);
         return timer;

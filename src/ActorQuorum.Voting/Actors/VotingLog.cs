@@ -35,7 +35,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 break;
             case MemberReturned(var member, var connected):
                 logger.LogInformation(
-                    "{Node} has {Peer} ({Address}) back, {Connected} nodes connected now",
+                    "{Node} reconnected to {Peer} ({Address}), {Connected} nodes connected now",
                     self, member.Name, GetAddress(member), connected);
                 break;
             case MemberLost lost:
@@ -44,7 +44,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                     self, lost.Member.Name, lost.Silence.TotalMilliseconds, lost.Live, lost.Lost);
                 break;
             case MemberDispatched(var member):
-                logger.LogInformation("{Node} heard a goodbye: {Peer} dispatched", self, member.Name);
+                logger.LogInformation("{Node}: {Peer} left gracefully (dispatched)", self, member.Name);
                 break;
             case MemberLeft(var member, var formation):
                 logger.LogInformation("{Node}: {Peer} has joined formation {Formation}", self, member.Name, formation.ToString());
@@ -65,7 +65,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                     from.IsNone ? "" : $", and leaves {from}");
                 break;
             case MajorityAwaited(var cause):
-                logger.LogWarning("{Node} waits for a majority, without a master: {Reason}", self, cause);
+                logger.LogWarning("{Node} is waiting for a majority and has no master: {Reason}", self, cause);
                 break;
             default:
                 throw new InvalidOperationException($"there is no log line for {votingEvent.GetType().Name}");
@@ -75,10 +75,11 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
     public void Write(VotingStop stop)
     {
         if (stop.Reason == VotingStopReason.Dispatched)
-            logger.LogInformation("{Node} has said goodbye", self);
+            logger.LogInformation("{Node} has left the cluster", self);
         else
             logger.LogError(
-                "{Node} {Reason}", self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"stops: {stop.Text}");
+                "{Node} {Reason}",
+                self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"is stopping: {stop.Text}");
     }
 
     /// <summary>Name conflicts are throttled per name, and other refusals per reason.</summary>
@@ -87,7 +88,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
 
     private static string GetReason(MemberRefused refused) => refused.Holder is { } holder
         ? $"the live node at {GetAddress(holder)} has the same name"
-        : "the maximum number of members is reached";
+        : "the cluster already has the maximum number of members";
 
     private static string GetAddress(VotingMember member) => PeerContact.GetAddress(member).Address;
 }

@@ -72,7 +72,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
             socket.Dispose();
             throw new IOException(
                 e.SocketErrorCode == SocketError.AddressAlreadyInUse
-                    ? $"Cannot listen for other nodes on UDP port {target.Port}: another process uses it exclusively. "
+                    ? $"Cannot listen for other nodes on UDP port {target.Port}: another process has bound it exclusively. "
                       + "Stop that process, or choose another broadcast port for all nodes of this network."
                     : $"Cannot listen for other nodes on UDP port {target.Port}: {e.Message} ({e.SocketErrorCode}).",
                 e);

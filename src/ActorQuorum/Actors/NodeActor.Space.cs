@@ -30,8 +30,8 @@ internal sealed partial class NodeActor
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload))
             return null;
         return disk != DiskSpace.Enough
-            ? "the leader's disk is nearly full; free some space, and writes continue automatically"
-            : !IsMemoryLow ? "the alarm NOSPACE is active; free space on the disks of the affected members, or delete keys"
+            ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
+            : !IsMemoryLow ? "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys"
             : $"the store has {tally.StateSizeBytes} bytes, and its quota is {tally.StateQuotaBytes}; delete keys, or raise storage.quota";
     }
 }

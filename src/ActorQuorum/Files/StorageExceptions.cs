@@ -4,7 +4,7 @@ namespace ActorQuorum.Files;
 internal sealed class StorageDamagedException : IOException
 {
     public StorageDamagedException(string file, long offset, string problem)
-        : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash does not cause this: acknowledged entries "
+        : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash cannot cause this damage, and acknowledged entries "
             + "may be lost. Restore the data directory from a copy, or move it away and let this node join again with an empty one. "
             + "Do not repair the file by hand.")
     {

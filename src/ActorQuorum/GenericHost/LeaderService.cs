@@ -27,13 +27,13 @@ internal sealed class LeaderService<T>(
         var pause = s_firstPause;
         while (true)
         {
-            log.LogInformation("{Service} starts, because this node is the leader in term {Term}", typeof(T).Name, term.Number);
+            log.LogInformation("{Service} is starting because this node is the leader in term {Term}", typeof(T).Name, term.Number);
             var startTime = _time.GetTimestamp();
             var error = await RunOnceAsync(term, leadershipToken).ConfigureAwait(false);
             if (error is null || leadershipToken.IsCancellationRequested)
             {
                 if (error is null or OperationCanceledException)
-                    log.LogInformation("{Service} has ended in term {Term}", typeof(T).Name, term.Number);
+                    log.LogInformation("{Service} has stopped in term {Term}", typeof(T).Name, term.Number);
                 else
                     log.LogError(error, "{Service} failed while stopping in term {Term}", typeof(T).Name, term.Number);
                 return;

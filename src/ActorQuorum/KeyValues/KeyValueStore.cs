@@ -18,12 +18,12 @@ namespace ActorQuorum.KeyValues;
 /// </summary>
 internal sealed partial class KeyValueStore : IStateMachine
 {
-    // The number of compacted versions that a compaction or a FreeMemory call frees. This is enough for most compactions, and takes only
-    // milliseconds even if every version also removes a key from the index.
+    // Each compaction or FreeMemory call frees up to this many compacted versions. One batch covers most compactions, and takes
+    // only milliseconds, even if a key must be removed from the index for every version.
     private const int DropsPerBatch = 8 << 10;
 
-    // The number of compacted versions that each command or read frees, which takes microseconds. A command frees two more for every
-    // version that it writes, so cleanup always catches up.
+    // Each command or read frees up to this many compacted versions, which takes microseconds. A command also frees two old
+    // versions for each new one that it writes, so cleanup always outpaces writes.
     private const int DropsPerStep = 16;
 
     private readonly long _answerLimitBytes;
@@ -255,8 +255,8 @@ internal sealed partial class KeyValueStore : IStateMachine
         var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
         var dropped = _index.Drop(oldest, limit);
 
-        // Also free the values replaced at the compacted revision itself. Otherwise a large delete would free nothing until the next
-        // compaction, and puts could be refused until then.
+        // Near the quota, also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise,
+        // compacting right after a large delete would free no memory, and puts could be refused until the next compaction.
         if (dropped < limit && IsNearQuota) dropped += _index.DropBeforeOldest(limit - dropped);
         _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
 

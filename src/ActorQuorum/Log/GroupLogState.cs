@@ -48,7 +48,7 @@ internal sealed class GroupLogState
     public string? Apply(HardState state)
     {
         if (state.Term < StateTerm)
-            return $"the term falls from {StateTerm} to {state.Term}";
+            return $"the term decreased from {StateTerm} to {state.Term}";
         State = state;
         return null;
     }

@@ -41,7 +41,7 @@ internal sealed class NodeInstruments : IDisposable
 
     private void AddConsensusInstruments(NodeTally tally)
     {
-        Counter("actorquorum.elections.started", "{election}", "How often this node was a candidate.", () => tally.ElectionsStarted);
+        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => tally.ElectionsStarted);
         Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
         Counter("actorquorum.leader.changes", "{term}", "Terms in which this node learned of a leader.", () => tally.LeaderChanges);
         Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
@@ -65,14 +65,14 @@ internal sealed class NodeInstruments : IDisposable
     private void AddRequestInstruments(NodeTally tally)
     {
         Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
-        Counters("actorquorum.queries", "{query}", "Reads of this node's clients.", () =>
+        Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients.", () =>
         [
             new(tally.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
             new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
         ]);
         Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
         Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
-        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node let expire as the leader.", () => tally.LeasesExpired);
+        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
         Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",

@@ -1,4 +1,4 @@
 namespace ActorQuorum.Remoting;
 
-/// <summary>Another member's name, for logging, and its peer address as host:port.</summary>
+/// <summary>The name and address (host:port) of a peer. The name is used in log messages.</summary>
 internal sealed record PeerAddress(string Name, string Address);

@@ -62,13 +62,13 @@ internal static class PeerGate
         if (header.To != self.Self)
         {
             return new(RefusalKind.WrongReceiver,
-                $"{NameOf(self)} (member {self.Self}) listens here, not member {header.To}. Compare the members' peer addresses.");
+                $"{NameOf(self)} (member {self.Self}) is listening here, not member {header.To}. Compare the members' peer addresses.");
         }
 
         if (header.From == self.Self)
         {
             return new(RefusalKind.SameMember,
-                $"the sender claims to be {NameOf(self)} (member {self.Self}), which listens here. "
+                $"the sender claims to be {NameOf(self)} (member {self.Self}), which is the receiving node. "
                 + "Two nodes may have the same name: compare node.name.");
         }
 
@@ -118,7 +118,7 @@ internal static class PeerGate
             error = "its address is invalid";
         }
 
-        return error is null ? null : new(RefusalKind.Malformed, $"{NameOf(header)} cannot be answered: {error}.");
+        return error is null ? null : new(RefusalKind.Malformed, $"cannot reply to {NameOf(header)}: {error}.");
     }
 
     private static string NameOf(PeerOptions self) => self.Contact.Name;

@@ -40,7 +40,7 @@ internal sealed partial class RemotePeers
         // Throttle all unknown senders together, because an attacker can use a different id in each message.
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
         if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
-            _logger.LogWarning("Messages from another node are refused ({Reason}): {Text}", refusal.Reason, refusal.Text);
+            _logger.LogWarning("Refusing messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
     }
 
     private (RemotePeer? Peer, PeerRefusal? Refusal) AddUnknown(in MessageHeader header)

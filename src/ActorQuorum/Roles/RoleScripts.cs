@@ -109,7 +109,8 @@ internal sealed class RoleScripts
 
         if (skippedChanges > 0)
             _logger.LogWarning(
-                "{Node} changed its role {Count} more times while a script ran. Only the latest role counts", _node, skippedChanges);
+                "{Node} changed its role {Count} more times while a script was running. Only the latest role counts",
+                _node, skippedChanges);
         return next;
     }
 

@@ -77,7 +77,8 @@ internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
 
     private void ReportDroppedLines()
     {
-        if (_droppedLines > 0) write($"… ({_droppedLines} lines left out: the script prints more than {LinesPerSecond} lines per second)");
+        if (_droppedLines > 0)
+            write($"… ({_droppedLines} lines omitted: the script is printing more than {LinesPerSecond} lines per second)");
         _droppedLines = 0;
     }
 

@@ -26,7 +26,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         var startedAt = time.GetTimestamp();
         using var process = await TryStartAsync(script, role).ConfigureAwait(false);
         if (process is null) return;
-        logger.LogInformation("{Node} runs {Script} {Path} ({Fence})", node, script.Name, script.Path, role.Fence.ToString());
+        logger.LogInformation("{Node} is running {Script} {Path} ({Fence})", node, script.Name, script.Path, role.Fence.ToString());
         using var outputEnd = new CancellationTokenSource();
         var output = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
@@ -52,7 +52,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         {
             logger.LogError(
                 "{Node} {Script}: {Path} cannot be run: {Reason} {Advice}", node, script.Name, script.Path, e.Message,
-                ScriptCheck.ValidateUsable(script.Path) is { } why ? $"It {why}" : "Try to run it yourself.");
+                ScriptCheck.ValidateUsable(script.Path) is { } why ? $"It {why}" : "Try running it manually.");
             return null;
         }
     }
@@ -128,7 +128,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
 
     private void LogExit(RoleScript script, int exitCode, TimeSpan elapsed) => logger.Log(
         exitCode == 0 ? LogLevel.Information : LogLevel.Warning,
-        "{Node} {Script} ended with exit code {ExitCode} after {Milliseconds} ms",
+        "{Node} {Script} exited with code {ExitCode} after {Milliseconds} ms",
         node, script.Name, exitCode, (long)elapsed.TotalMilliseconds);
 
     private async Task ReadAsync(Stream stream, string script, LogLevel level, CancellationToken end)

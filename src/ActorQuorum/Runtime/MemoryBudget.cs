@@ -4,8 +4,8 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Runtime;
 
 /// <summary>
-/// Limits the memory used for clients: their requests, answers being computed, and answers that they have not read yet. Part of
-/// the budget is reserved for small allocations, so that slow readers of large answers cannot starve other clients.
+/// Limits the memory held by client requests and by responses that are being built or sent. Part of the budget is reserved for
+/// small allocations, so that clients that read large responses slowly cannot starve the others.
 /// </summary>
 internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 {

@@ -13,14 +13,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Runtime;
 
 /// <summary>
-/// One run of a node: its storage, its actor system and its connections, which start and end together. When the data directory is replaced
-/// (solo, reset), a new instance starts behind the same <see cref="QuorumNode"/>.
+/// Owns a node's storage, actor system and connections, which share one lifetime. When a solo or reset operation replaces the
+/// data directory, the <see cref="QuorumNode"/> stops this instance and starts a new one.
 /// </summary>
 internal sealed partial class NodeInstance
 {
     private const string ResetAdvice =
-        "it waits until its cluster accepts it again, and does not found a new cluster. "
-        + "If the cluster has changed (recover, restore), add the node there and start it with --join";
+        "it is waiting to rejoin its cluster and will not bootstrap a new one. "
+        + "If `aq recover` or `aq snapshot restore` replaced the cluster, add the node to the new cluster and start it with --join";
 
     private readonly NodeServices _services;
     private readonly NodeEnvironment _environment;

@@ -22,7 +22,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public SnapshotFile? Newest => _newest;
 
-    /// <summary>The error of the newest snapshot that <see cref="Restore"/> skipped as damaged, or null.</summary>
+    /// <summary>If <see cref="Restore"/> skipped damaged snapshots, the exception for the newest one; otherwise null.</summary>
     public SnapshotDamagedException? SkippedDamage { get; private set; }
 
     public IFileSystem Files { get; } = files;
@@ -31,12 +31,12 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public ulong ClusterId { get; } = clusterId;
 
-    /// <summary>Returns the path of the snapshot with this last index. The index is zero-padded, so that names sort in order.</summary>
+    /// <summary>Returns the path of the snapshot that ends at the given index. Zero-padding makes the names sort by index.</summary>
     public string GetPath(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
 
     /// <summary>
-    /// Reads the newest valid snapshot into a state machine. Deletes incomplete files from a crash, and skips damaged snapshots. The caller
-    /// must check that the log continues after the snapshot.
+    /// Loads the newest valid snapshot into a state machine, skipping damaged snapshots and deleting partial files left by a crash.
+    /// The caller must check that there is no gap between the snapshot and the log.
     /// </summary>
     /// <param name="machine">The state machine. It is unchanged if there is no snapshot.</param>
     /// <param name="notes">Receives messages for the operator.</param>
@@ -55,7 +55,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             catch (SnapshotDamagedException damage)
             {
                 SkippedDamage ??= damage;
-                notes.Add($"Skipped a damaged snapshot. The node tries an older one. {damage.Message}");
+                notes.Add($"Skipped a damaged snapshot. Trying an older one. {damage.Message}");
             }
         }
 

@@ -88,7 +88,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
             return false;
         Span<byte> header = stackalloc byte[SnapshotFormat.BlockHeaderBytes];
         if (_file.Read(_offset, header) < header.Length)
-            throw Damaged("the file ends too early");
+            throw Damaged("the file is truncated");
         int length = BinaryPrimitives.ReadInt32LittleEndian(header);
         if (length == 0)
             return CheckTrailer(header);

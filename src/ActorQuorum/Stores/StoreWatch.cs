@@ -53,7 +53,7 @@ internal static class StoreWatch
     {
         var compacted = watch.CompactedRevision;
         return new(
-            $"the changes from revision {watch.Next} on were compacted (the store was compacted at revision {compacted}); "
+            $"cannot watch from revision {watch.Next}: it has been compacted (the oldest available revision is {compacted}); "
             + "read the keys again",
             compacted);
     }

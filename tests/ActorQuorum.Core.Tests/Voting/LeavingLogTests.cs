@@ -23,7 +23,7 @@ public sealed class LeavingLogTests
             "more nodes are lost than connected: 1 live, including itself, and 1 lost. A majority needs more live nodes than lost ones.";
         var awaited = a.Events.OfType<MajorityAwaited>().Select(e => e.Cause);
         if (onMinority == nameof(OnMinority.Wait)) awaited.ShouldBe([cause]);
-        else a.Stop!.Text.ShouldBe("It dispatches because " + cause);
-        a.Roles.ShouldAllBe(change => !change.Cause.Contains("It dispatches", StringComparison.Ordinal));
+        else a.Stop!.Text.ShouldBe("It is dispatching because " + cause);
+        a.Roles.ShouldAllBe(change => !change.Cause.Contains("It is dispatching", StringComparison.Ordinal));
     }
 }

@@ -46,7 +46,7 @@ public sealed class FailingDiskTests
         });
 
         (await node.Process!.WaitForExitAsync()).ShouldBe(1, node.Process.ToString());
-        node.Process.Errors.ShouldStartWith("aq: the node stopped itself: ");
+        node.Process.Errors.ShouldStartWith("aq: the node stopped after an error: ");
         node.Process.Errors.ShouldContain(log);
         node.Process.Errors.ShouldNotContain("\n");
         Directory.Move(aside, log);

@@ -46,7 +46,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         write.ExitCode.ShouldBe(4);
         write.Errors.ShouldMatch(
             $@"^aq: outcome unknown: {silent.Address}: no answer in [\d.]+ s\. "
-            + @"The write may take effect, now or later: read the key before you repeat it\.$");
+            + @"The write may take effect, now or later: read the key before you retry\.$");
         var read = await CliAsync(silent.Address, "get", "k", "--timeout", Timeout);
         read.ExitCode.ShouldBe(3);
         read.Errors.ShouldStartWith($"aq: no quorum: {silent.Address}: no answer in ");
@@ -63,7 +63,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
 
         write.ExitCode.ShouldBe(4, write.ToString());
         write.Errors.ShouldStartWith($"aq: outcome unknown: {(one.Cuts > 0 ? one : other).Address}: ");
-        write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you repeat it.");
+        write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you retry.");
         (one.Cuts + other.Cuts).ShouldBe(1);
     }
 

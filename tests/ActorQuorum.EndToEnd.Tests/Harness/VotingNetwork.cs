@@ -50,7 +50,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
         foreach (var name in names)
         {
             started.Add(Start(name, Port(_members.Count + 1), options));
-            await started[^1].Process.WaitForOutputAsync("listens at");
+            await started[^1].Process.WaitForOutputAsync("is listening on");
         }
 
         return [.. started];

@@ -20,7 +20,7 @@ public sealed class RoleScriptTests
             Settings(scripts.Write("up", Variables, "echo taken"), scripts.Write("down", Variables, "sleep 1; echo given up")));
         var node = cluster.Nodes[0];
         await cluster.StartAsync();
-        await node.Process!.WaitForOutputAsync("on-leader ended with exit code 0");
+        await node.Process!.WaitForOutputAsync("on-leader exited with code 0");
 
         if (how == "q") node.Process!.Type("q");
         else Signals.Send(node.Process!.Id, Signals.Terminate);
@@ -50,7 +50,7 @@ public sealed class RoleScriptTests
         scripts.ReadLog().Count(line => line == $"down {third.Name}").ShouldBe(1, "a follower runs nothing when its leader changes");
         first.Start();
         await scripts.WaitForLineAsync($"down {first.Name}");
-        await first.Process!.WaitForOutputAsync("runs on-follower");
+        await first.Process!.WaitForOutputAsync("is running on-follower");
     }
 
     [SkippableFact]
@@ -89,7 +89,7 @@ public sealed class RoleScriptTests
         Signals.Send(node.Process.Id, Signals.Interrupt);
 
         (await node.Process.WaitForExitAsync()).ShouldBe(0);
-        node.Process.Output.ShouldContain("asked to stop again");
+        node.Process.Output.ShouldContain("received a second stop request");
     }
 
     [SkippableFact]

@@ -93,7 +93,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     {
         var refused = await RequestAsync("kill", "n1");
         refused.ExitCode.ShouldBe(1);
-        refused.Errors.ShouldStartWith("aq: no `aq cluster` of this user is running in ");
+        refused.Errors.ShouldStartWith("aq: `aq cluster` is not running in ");
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
             // Retry, because the leader waits only one second for its successor, which can be too short if the machine stalls.
             if (attempt < Attempts && process.Output.Contains("others will elect a leader", StringComparison.Ordinal)) continue;
-            await next.Process!.WaitForOutputAsync($"{leader.Name} hands over");
+            await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
             return;
         }
     }

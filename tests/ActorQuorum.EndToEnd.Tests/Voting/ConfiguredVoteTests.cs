@@ -40,7 +40,7 @@ public sealed class ConfiguredVoteTests
         // On a very slow machine, there can be another election in between.
         scripts.ReadLog()[0].ShouldBe("up A 1");
         scripts.ReadLog()[^1].ShouldBe("down A");
-        process.Output.ShouldContain("on-follower ended with exit code 0", customMessage: "the process waits for its script");
+        process.Output.ShouldContain("on-follower exited with code 0", customMessage: "the process waits for its script");
         await b.WaitForMasterAsync("B");
     }
 

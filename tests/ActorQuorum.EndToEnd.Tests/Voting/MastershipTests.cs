@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Voting;
 
-/// <summary>Processes elect a master while nodes start and stop.</summary>
+/// <summary>Tests master election between real processes as nodes join, leave and crash.</summary>
 public sealed class MastershipTests
 {
     [Fact]
@@ -41,7 +41,7 @@ public sealed class MastershipTests
         {
             await node.WaitForMasterAsync("B");
             node.Process.Output.ShouldMatch(@"lost connection from A: no message for ([4-9]\d{3}|\d{5,}) ms");
-            node.Process.Output.ShouldNotContain("A dispatched");
+            node.Process.Output.ShouldNotContain("A left gracefully");
         }
 
         var restartedA = network.Start("A", network.Port(7));
@@ -53,7 +53,7 @@ public sealed class MastershipTests
         foreach (var node in (VotingMember[])[restartedA, c])
         {
             await node.WaitForMasterAsync("C");
-            node.Process.Output.ShouldContain("B dispatched");
+            node.Process.Output.ShouldContain("B left gracefully");
             node.Process.Output.ShouldNotContain("lost connection from B");
         }
 
@@ -95,7 +95,7 @@ public sealed class MastershipTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public async Task A_node_that_waits_for_a_majority_joins_again()
+    public async Task A_waiting_node_rejoins_when_a_majority_returns()
     {
         await using var network = new VotingNetwork();
         string[] wait = ["--on-minority", "wait"];
@@ -107,7 +107,7 @@ public sealed class MastershipTests
         three[0].Process.Kill();
         three[1].Process.Kill();
 
-        await c.Process.WaitForOutputAsync("C waits for a majority");
+        await c.Process.WaitForOutputAsync("C is waiting for a majority");
         VotingMember[] rejoined = [network.Start("A", network.Port(7), wait), network.Start("B", network.Port(8), wait), c];
         await Eventually.HoldsAsync(
             "all three agree on the master",
@@ -124,7 +124,7 @@ public sealed class MastershipTests
     {
         await using var network = new VotingNetwork();
         var elder = network.Start("elder", network.Port(2), option);
-        await elder.Process.WaitForOutputAsync("listens at");
+        await elder.Process.WaitForOutputAsync("is listening on");
         var lower = network.Start("lower", network.Port(1), option);
 
         await lower.WaitForMasterAsync("lower");

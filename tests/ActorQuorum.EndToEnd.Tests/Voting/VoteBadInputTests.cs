@@ -12,11 +12,11 @@ public sealed class VoteBadInputTests
     {
         await using var network = new VotingNetwork();
         var first = network.Start(null, network.Port(1));
-        await first.Process.WaitForOutputAsync("listens at 127.0.0.1");
+        await first.Process.WaitForOutputAsync("is listening on 127.0.0.1");
 
         var second = network.Start(null, network.Port(1));
 
-        await second.Process.WaitForOutputAsync($"listens at 127.0.0.1:{network.Port(2)}");
+        await second.Process.WaitForOutputAsync($"is listening on 127.0.0.1:{network.Port(2)}");
         second.Process.Output.ShouldContain($"{network.Port(1)}", customMessage: "the log reports the port that is in use");
         await second.Process.WaitForOutputAsync("as new master");
         var (one, other) = (OwnName(first), OwnName(second));
@@ -34,7 +34,7 @@ public sealed class VoteBadInputTests
             "vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}");
         await node.WaitForOutputAsync("as new master");
         node.Output.Split('\n').Count(line => line.Contains("WRN", StringComparison.Ordinal)).ShouldBe(1, node.Output);
-        node.Output.ShouldContain("Peers do not use TLS: everybody who can reach 0.0.0.0:");
+        node.Output.ShouldContain("Peers do not use TLS: anyone who can reach 0.0.0.0:");
     }
 
     [Fact]
@@ -62,14 +62,14 @@ public sealed class VoteBadInputTests
         await using var network = new VotingNetwork();
         var random = new Random(5);
         var a = network.Start("A", network.Port(1));
-        await a.Process.WaitForOutputAsync("listens at");
+        await a.Process.WaitForOutputAsync("is listening on");
         BroadcastGarbage(network, random);
         using var rawClient = new TcpClient();
         await rawClient.ConnectAsync("127.0.0.1", network.Port(1));
         await rawClient.GetStream().WriteAsync(Bytes(random, 100_000));
 
         var b = network.Start("B", network.Port(2));
-        await b.Process.WaitForOutputAsync("listens at");
+        await b.Process.WaitForOutputAsync("is listening on");
         BroadcastGarbage(network, random);
 
         await a.WaitForMasterAsync("A");
@@ -136,16 +136,16 @@ public sealed class VoteBadInputTests
         var line = $"dotnet '{Path.Combine(AppContext.BaseDirectory, "aq.dll")}' "
             + $"vote 127.0.0.1 {network.Port(1)} {VotingNetwork.Broadcast} {network.BroadcastPort} -n A";
         await using var terminal = CliProcess.StartProgram("script", "-q", "-e", "-c", line, "/dev/null");
-        await terminal.WaitForOutputAsync("listens at");
+        await terminal.WaitForOutputAsync("is listening on");
 
         terminal.Press('q');
 
         (await terminal.WaitForExitAsync()).ShouldBe(0, terminal.ToString());
-        terminal.Output.ShouldContain("has said goodbye");
+        terminal.Output.ShouldContain("has left the cluster");
     }
 
     private static string OwnName(VotingMember node) =>
-        node.Process.Output.Split('\n').First(line => line.Contains("listens at", StringComparison.Ordinal)).Split(' ')[2];
+        node.Process.Output.Split('\n').First(line => line.Contains("is listening on", StringComparison.Ordinal)).Split(' ')[2];
 
     private static void BroadcastGarbage(VotingNetwork network, Random random)
     {

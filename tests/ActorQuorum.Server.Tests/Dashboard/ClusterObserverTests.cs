@@ -77,7 +77,7 @@ public sealed class ClusterObserverTests
     {
         var alarms = new AlarmSet([], [new(AlarmType.Nospace, 2)]);
         var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), Up(2), Down(3)], alarms), _now);
-        (overview.Health, overview.Headline).ShouldBe((Health.Bad, "Clients are refused"));
+        (overview.Health, overview.Headline).ShouldBe((Health.Bad, "Client requests are being refused"));
         overview.Notices[0].Problem.ShouldBe("n2 has no space left. Writes are refused.");
         overview.Notices[0].Remedy.ShouldStartWith("Free space on its disk");
     }

@@ -145,7 +145,8 @@ public sealed class MapActorQuorumTests
         var log = new RecordingLoggers();
         await using var program = await WebProgram.StartAsync(log: log);
         log.Lines.ShouldContain(line => line.StartsWith(
-            "Information: n1 reports the client address 127.0.0.1:2391, but this program listens at http://", StringComparison.Ordinal));
+            "Information: n1 reports the client address 127.0.0.1:2391, but this program is listening on http://",
+            StringComparison.Ordinal));
     }
 
     [Fact]

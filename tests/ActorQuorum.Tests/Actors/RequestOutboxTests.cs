@@ -78,7 +78,7 @@ public sealed class RequestOutboxTests
         var lost = _peers.Take().Select(sent => sent.Message).OfType<ForwardReply>().Single(reply => reply.Result is null);
         (lost.Error, lost.Detail).ShouldBe((
             QuorumError.OutcomeUnknown,
-            "the command was applied, but the leader's answer of 4194304 bytes was dropped because limits.client-memory is used up; "
+            "the command was applied, but the leader's answer of 4194304 bytes was dropped because limits.client-memory is exhausted; "
             + "read the data again, or ask for less data"));
 
         _peers.IsFull = true;

@@ -90,7 +90,7 @@ public sealed class NodeSystemTests
         await using var systems = new NodeSystems();
         var port = GetAddress(systems.Create()).Port!.Value;
         var error = Should.Throw<IOException>(() => systems.Create(port: port));
-        error.Message.ShouldContain($"127.0.0.1:{port}: another process listens there");
+        error.Message.ShouldContain($"127.0.0.1:{port}: the address is in use");
         error.InnerException.ShouldBeOfType<SocketException>();
     }
 

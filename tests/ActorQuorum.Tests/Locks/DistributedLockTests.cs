@@ -34,7 +34,7 @@ public sealed class DistributedLockTests : IAsyncLifetime
         (handle.HandleLostToken.CanBeCanceled, handle.HandleLostToken.IsCancellationRequested).ShouldBe((true, false));
         (await Lock.TryAcquireAsync().AsTask().InTime()).ShouldBeNull();
         (await Should.ThrowAsync<TimeoutException>(() => Lock.AcquireAsync(TimeSpan.FromMilliseconds(1)).AsTask().InTime()))
-            .Message.ShouldStartWith("The lock a did not become free");
+            .Message.ShouldStartWith("The lock a could not be acquired");
         await handle.DisposeAsync();
         await handle.DisposeAsync();
         var next = (QuorumDistributedLockHandle)await Lock.AcquireAsync().AsTask().InTime();

@@ -131,7 +131,7 @@ public sealed class GenericHostTests
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddActorQuorum(Configuration(Settings("memory", listener.LocalEndpoint.ToString()!)));
         using var host = builder.Build();
-        (await Should.ThrowAsync<IOException>(() => host.StartAsync())).Message.ShouldContain("another process listens there");
+        (await Should.ThrowAsync<IOException>(() => host.StartAsync())).Message.ShouldContain("the address is in use");
     }
 
     private static IConfigurationRoot Configuration(IEnumerable<KeyValuePair<string, string?>> settings) =>

@@ -77,6 +77,6 @@ public sealed class RepairTests
 
         await node.RepairAsync().InTime();
 
-        loggers.Has("does not found a new cluster").ShouldBeTrue();
+        loggers.Has("will not bootstrap a new one").ShouldBeTrue();
     }
 }

@@ -165,9 +165,9 @@ public class MessageEncodingTests
     [Trait("Row", "CO-2")]
     public void Invalid_processor_names_are_refused()
     {
-        Refused("PT", Reply("with space")).ShouldContain("not the name of a processor");
-        Refused("PT", Reply("")).ShouldContain("not the name");
-        Refused("PT", Reply("ümlaut")).ShouldContain("not the name");
+        Refused("PT", Reply("with space")).ShouldContain("not a valid processor name");
+        Refused("PT", Reply("")).ShouldContain("not a valid processor name");
+        Refused("PT", Reply("ümlaut")).ShouldContain("not a valid processor name");
         Refused("PT", Reply(new string('x', ProcessFields.MaxNameLength + 1))).ShouldContain("65 characters");
         Refused("PT", Reply("a", "a")).ShouldContain("'a' is listed after 'a'");
         Refused("PT", Reply("a", "B")).ShouldContain("'B' is listed after 'a'");

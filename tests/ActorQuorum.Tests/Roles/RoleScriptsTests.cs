@@ -69,7 +69,7 @@ public sealed class RoleScriptsTests
         await FinishScriptAsync();
         await _scripts.Idle.InTime();
         _started.ShouldBe(["up n1 1", "up n1 4"]);
-        _log.Warnings.ShouldHaveSingleItem().ShouldContain("1 more times while a script ran");
+        _log.Warnings.ShouldHaveSingleItem().ShouldContain("1 more times while a script was running");
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class RoleScriptsTests
         await _scripts.Idle.InTime();
         _started.ShouldBe(["up n1 1", "up n1 501"]);
         _maxConcurrency.ShouldBe(1);
-        _log.Warnings.ShouldHaveSingleItem().ShouldContain("999 more times while a script ran");
+        _log.Warnings.ShouldHaveSingleItem().ShouldContain("999 more times while a script was running");
     }
 
     [Fact]

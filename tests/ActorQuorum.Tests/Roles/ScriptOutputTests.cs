@@ -35,7 +35,7 @@ public sealed class ScriptOutputTests
         for (var i = 0; i < 10_000; i++) Write($"line {i}\n");
         _lines.Count.ShouldBe(ScriptOutput.BurstLines);
         _output.End();
-        _lines[^1].ShouldStartWith("… (9900 lines left out");
+        _lines[^1].ShouldStartWith("… (9900 lines omitted");
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class ScriptOutputTests
         for (var i = 0; i < ScriptOutput.BurstLines + 7; i++) Write("x\n");
         _time.Advance(TimeSpan.FromSeconds(1));
         Write("after\n");
-        _lines[^2].ShouldStartWith("… (7 lines left out");
+        _lines[^2].ShouldStartWith("… (7 lines omitted");
         _lines[^1].ShouldBe("after");
         for (var i = 0; i < 100; i++) Write("y\n");
         _lines.Count.ShouldBe(ScriptOutput.BurstLines + 1 + ScriptOutput.LinesPerSecond, "the limit per second");

@@ -37,7 +37,7 @@ public sealed class ScriptRunTests : IDisposable
         await RunAsync("echo fine; echo bad >&2; exit 3");
         _log.Infos.ShouldContain(line => line.Contains("n1 on-leader: fine", StringComparison.Ordinal));
         _log.Warnings.ShouldContain(line => line.Contains("n1 on-leader: bad", StringComparison.Ordinal));
-        _log.Warnings.ShouldContain(line => line.Contains("ended with exit code 3", StringComparison.Ordinal));
+        _log.Warnings.ShouldContain(line => line.Contains("exited with code 3", StringComparison.Ordinal));
     }
 
     [SkippableFact]
@@ -80,7 +80,7 @@ public sealed class ScriptRunTests : IDisposable
         await RunAsync("yes flood", timeout: TimeSpan.FromSeconds(1));
         _log.Errors.ShouldContain(line => line.Contains("killed", StringComparison.Ordinal));
         _log.Infos.Count.ShouldBeLessThan(1000);
-        _log.Infos.ShouldContain(line => line.Contains("lines left out", StringComparison.Ordinal));
+        _log.Infos.ShouldContain(line => line.Contains("lines omitted", StringComparison.Ordinal));
     }
 
     [SkippableFact]
@@ -91,7 +91,7 @@ public sealed class ScriptRunTests : IDisposable
         var background = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync(pid), CultureInfo.InvariantCulture));
         background.HasExited.ShouldBeFalse("a background process is not killed");
         background.Kill();
-        _log.Infos.ShouldContain(line => line.Contains("ended with exit code 0", StringComparison.Ordinal));
+        _log.Infos.ShouldContain(line => line.Contains("exited with code 0", StringComparison.Ordinal));
         _log.Infos.ShouldContain(line => line.Contains("left it", StringComparison.Ordinal));
     }
 

@@ -332,7 +332,7 @@ public sealed class WriteAheadLogTests
             new PersistRequest(1, null, 0, [new Entry(2, 1, EntryKind.Noop, default)], 2, 0, 9, [])
         },
         { "has term 3, but the node's term is 2", new PersistRequest(1, null, 0, [new Entry(2, 3, EntryKind.Noop, default)], 2, 0, 9, []) },
-        { "the term falls from 2 to 1", new PersistRequest(1, HardState.Initial with { Term = 1 }, 0, [], 1, 0, 9, []) },
+        { "the term decreased from 2 to 1", new PersistRequest(1, HardState.Initial with { Term = 1 }, 0, [], 1, 0, 9, []) },
         { "a truncation from entry 3 on", new PersistRequest(1, null, 3, [], 2, 0, 9, []) },
         { "a truncation from entry -1 on", new PersistRequest(1, null, -1, [], 1, 0, 9, []) },
         { "the last entry should be 7, but is 1", new PersistRequest(1, null, 0, [], 7, 0, 9, []) },

@@ -25,17 +25,18 @@ public sealed class VotingLogTests
         (new MasterSet(s_a, new(s_formation, 2)), "node C set A as new master, epoch 2@abc"),
         (new MasterSet(s_self, new(s_formation, 3)), "node C set node C as new master, epoch 3@abc"),
         (new MemberAdded(s_b, 2), "node C added B (10.0.0.2:8081) to connected by handshake, 2 nodes connected now"),
-        (new MemberReturned(s_b, 3), "node C has B (10.0.0.2:8081) back, 3 nodes connected now"),
+        (new MemberReturned(s_b, 3), "node C reconnected to B (10.0.0.2:8081), 3 nodes connected now"),
         (new MemberLost(s_b, TimeSpan.FromMilliseconds(803.2), 2, 1),
             "node C lost connection from B: no message for 803 ms; 2 live and 1 lost now"),
-        (new MemberDispatched(s_b), "node C heard a goodbye: B dispatched"),
+        (new MemberDispatched(s_b), "node C: B left gracefully (dispatched)"),
         (new MemberLeft(s_b, s_formation), "node C: B has joined formation abc"),
         (new MemberRefused(s_b, RefusalReason.NameTaken, s_a),
             "node C refused B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
-        (new MemberRefused(s_b, RefusalReason.Full, null), "node C refused B (10.0.0.2:8081): the maximum number of members is reached"),
+        (new MemberRefused(s_b, RefusalReason.Full, null),
+            "node C refused B (10.0.0.2:8081): the cluster already has the maximum number of members"),
         (new FormationJoined(FormationId.None, s_formation, s_a), "node C joins formation abc, whose master is A"),
         (new FormationJoined(s_younger, s_formation, s_a), "node C joins formation abc, whose master is A, and leaves def"),
-        (new MajorityAwaited("1 live, 1 lost."), "node C waits for a majority, without a master: 1 live, 1 lost."),
+        (new MajorityAwaited("1 live, 1 lost."), "node C is waiting for a majority and has no master: 1 live, 1 lost."),
     ];
 
     [Fact]
@@ -50,20 +51,20 @@ public sealed class VotingLogTests
     [Fact]
     public void A_node_logs_that_the_cluster_is_full() =>
         CaptureLines(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null)))
-            .ShouldBe(["node C cannot join: the maximum number of members is reached"]);
+            .ShouldBe(["node C cannot join: the cluster already has the maximum number of members"]);
 
     [Fact]
     public void Role_changes_and_stop_reasons_are_logged()
     {
         var change = new Core.Voting.VotingRoleChange(
-            Core.Voting.VotingRole.None, Core.Voting.VotingRole.Slave, s_a, new(s_formation, 2), "a master acts");
-        CaptureLines(log => log.Write(change)).ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master acts)"]);
+            Core.Voting.VotingRole.None, Core.Voting.VotingRole.Slave, s_a, new(s_formation, 2), "a master is active");
+        CaptureLines(log => log.Write(change)).ShouldBe(["node C None \u2192 Slave epoch 2@abc (a master is active)"]);
         CaptureLines(log => log.Write(new VotingStop(VotingStopReason.Dispatched, "It was asked to dispatch.")))
-            .ShouldBe(["node C has said goodbye"]);
-        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It dispatches because of that.")))
-            .ShouldBe(["node C dispatches because of that."]);
+            .ShouldBe(["node C has left the cluster"]);
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It is dispatching because of that.")))
+            .ShouldBe(["node C is dispatching because of that."]);
         CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it.")))
-            .ShouldBe(["node C stops: B refused it."]);
+            .ShouldBe(["node C is stopping: B refused it."]);
     }
 
     [Fact]

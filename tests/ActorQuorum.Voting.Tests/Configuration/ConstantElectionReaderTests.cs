@@ -87,14 +87,14 @@ public sealed class ConstantElectionReaderTests : IDisposable
     [InlineData("election.constant.heartbeat = 1ms", "election.constant.heartbeat must be from 5ms to 10s, but is \"1ms\".")]
     [InlineData(
         "election.constant.heartbeat = 300ms",
-        "election.constant.heartbeat is invalid: stop-acting (500ms) must be at least twice")]
+        "election.constant.heartbeat is invalid: 'stop-acting' (500ms) must be at least twice")]
     [InlineData(
         "election.constant.stop-acting = 300ms",
-        "election.constant.stop-acting is invalid: stop-acting (300ms) must be at least twice")]
-    [InlineData("election.constant.lost = 600ms", "election.constant.lost is invalid: lost (600ms) must be at least stop-acting")]
+        "election.constant.stop-acting is invalid: 'stop-acting' (300ms) must be at least twice")]
+    [InlineData("election.constant.lost = 600ms", "election.constant.lost is invalid: 'lost' (600ms) must be at least 'stop-acting'")]
     [InlineData(
         "election.constant.stop-acting = 700ms",
-        "election.constant.stop-acting is invalid: lost (800ms) must be at least stop-acting")]
+        "election.constant.stop-acting is invalid: 'lost' (800ms) must be at least 'stop-acting'")]
     [InlineData("election.constant.hartbeat = 1s", "unknown key 'election.constant.hartbeat'; did you mean 'election.constant.heartbeat'?")]
     [InlineData("discovery.listen = nowhere", "discovery.listen must be \"host:port\"")]
     [InlineData("discovery.advertise = \"0.0.0.0\"", "discovery.advertise is \"0.0.0.0\", but no node can connect to this address")]

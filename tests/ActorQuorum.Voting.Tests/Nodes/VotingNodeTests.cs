@@ -57,7 +57,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         b.Status.Dispatched.ShouldBe(["A"]);
         b.Status.Lost.ShouldBeEmpty();
         b.Status.Epoch.ShouldBeGreaterThan(before);
-        _network.Loggers.Has("A dispatched").ShouldBeTrue();
+        _network.Loggers.Has("A left gracefully").ShouldBeTrue();
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         var error = await Should.ThrowAsync<VotingEndedException>(() => c.Completion.WaitAsync(TimeSpan.FromMinutes(1)));
         error.End.ShouldBe(VotingEnd.NoMajority);
         c.Status.Role.ShouldBe(VotingRole.None);
-        _network.Loggers.Has("C dispatches").ShouldBeTrue();
+        _network.Loggers.Has("C is dispatching").ShouldBeTrue();
     }
 
     [Fact]

@@ -108,7 +108,7 @@ internal static class LeaseCommand
         var id = LeaseSyntax.Id();
         var keys = new Option<bool>("--keys") { Description = "Also print its keys." };
         var command = new DocumentedCommand(
-            "show", "Shows the remaining time of a lease.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys")
+            "show", "Shows how long a lease has left.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys")
         {
             id, keys,
         };

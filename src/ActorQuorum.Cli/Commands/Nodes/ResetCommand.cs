@@ -35,7 +35,7 @@ internal static class ResetCommand
         Console.WriteLine(
             $"""
             {options.Name} is empty. When it starts, it rejoins its cluster instead of forming a new one, and can vote once readmitted.
-            If the cluster has since been replaced (recover, restore), add the node to the new cluster and start it with --join.
+            If the cluster has since been recovered or restored, add the node to the new cluster and start it with --join.
             """);
         return ExitCode.Ok;
     }
@@ -49,7 +49,7 @@ internal static class ResetCommand
         Console.WriteLine(
             $"""
             {options.Name} is empty and still running. It rejoins its cluster instead of forming a new one, and can vote once readmitted.
-            If the cluster has since been replaced (recover, restore), stop the node, add it to the new cluster and start it with --join.
+            If the cluster has since been recovered or restored, stop the node, add it to the new cluster and start it with --join.
             """);
         return ExitCode.Ok;
     }

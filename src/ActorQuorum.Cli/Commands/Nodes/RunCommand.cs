@@ -33,7 +33,7 @@ internal static class RunCommand
         runtime.AcceptOnlyFromAmong([.. SettingsReader.Runtimes.Keys]);
         var join = new Option<string?>("--join")
         {
-            Description = "Joins the cluster of the node at this address. Add the new node with `member add` first. "
+            Description = "Joins the cluster of the node at this address. Add the new node with `aq member add` first. "
                 + "Later starts do not need this option.",
             HelpName = "HOST:PORT",
             CustomParser = result =>
@@ -120,7 +120,7 @@ internal static class RunCommand
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"the node stopped itself: {e.Message}", e);
+            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
         }
 
         throw new CommandFailedException(ExitCode.Failed, "the node stopped unexpectedly.");

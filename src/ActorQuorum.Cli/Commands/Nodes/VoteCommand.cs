@@ -96,7 +96,7 @@ internal static class VoteCommand
 
     private static readonly Option<string?> DataDirectory = new("--data-dir")
     {
-        Description = "A directory to store the epoch [default: it is kept only in memory].", HelpName = "DIR",
+        Description = "The directory in which to store the epoch [default: it is kept only in memory].", HelpName = "DIR",
     };
 
     private static readonly Option<string?> Authority = new("--cacert")

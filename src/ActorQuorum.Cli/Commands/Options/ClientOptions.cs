@@ -16,7 +16,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
         CustomParser = EndpointList.Parse,
     };
 
-    private readonly DurationOption _timeout = new("--timeout", "How long to try all endpoints", TimeSpan.FromSeconds(10));
+    private readonly DurationOption _timeout = new("--timeout", "How long to keep trying the endpoints", TimeSpan.FromSeconds(10));
 
     private readonly Option<string?> _user = UserOption();
 
@@ -40,7 +40,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
     {
         var option = new Option<string?>("--user")
         {
-            Description = $"The user to log in as, if the cluster needs one. "
+            Description = $"The user to log in as, if authentication is enabled. "
                 + $"Asks for the password if it is missing [default: ${Login.Variable}].",
             HelpName = "NAME[:PASSWORD]",
         };

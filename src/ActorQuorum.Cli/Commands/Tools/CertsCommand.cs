@@ -62,7 +62,7 @@ internal static class CertsCommand
             }
             catch (Exception e) when (CertificateFile.IsUnreadable(e))
             {
-                throw new CommandFailedException(ExitCode.Failed, $"the certificates cannot be created: {e.Message}", e);
+                throw new CommandFailedException(ExitCode.Failed, $"cannot create the certificates: {e.Message}", e);
             }
         });
         return command;

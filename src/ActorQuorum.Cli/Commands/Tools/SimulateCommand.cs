@@ -181,7 +181,7 @@ internal static class SimulateCommand
             + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations answered by them, "
             + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
             + $"{coverage.ChunksDamaged} chunks damaged, {coverage.ChunksMisread} misread, "
-            + $"{coverage.Changes} changes of members, {coverage.JointChanges} of the voters, {coverage.Joins} joins, "
+            + $"{coverage.Changes} membership changes, {coverage.JointChanges} voter changes, {coverage.Joins} joins, "
             + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
             + $"{coverage.Answered} operations answered, {coverage.Unknown} with an unknown outcome");
         if (range.Count == 1 && batch.LastReport is { } report)

@@ -9,7 +9,7 @@ internal static class AuthCommand
 {
     public static Command Build() => new DocumentedCommand(
         "auth",
-        "Enables or disables authentication. While it is enabled, every client needs a user, and permissions for its keys.",
+        "Enables or disables authentication. While it is enabled, clients must log in and have permission for the keys they use.",
         "aq user add root",
         "aq user grant-role root root",
         "aq auth enable",

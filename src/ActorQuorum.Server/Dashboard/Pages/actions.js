@@ -7,9 +7,9 @@ import {explain, isDenied} from './errors.js';
 export function handOver(member, leader, isHere) {
   const name = memberName(member);
   if (!isHere) {
-    const text = `Only the leader can hand over its leadership. Open the page of ${memberName(leader)}, and try again there.`;
+    const text = `Only the leader can hand over its leadership. Open ${memberName(leader)}'s page, and try again there.`;
     return confirm(`Make ${name} the leader?`, text, {
-      label: leader.client ? `Open the page of ${memberName(leader)}` : 'Close',
+      label: leader.client ? `Open ${memberName(leader)}'s page` : 'Close',
       run: () => leader.client && location.assign(memberPageUrl(leader)),
     });
   }
@@ -47,7 +47,7 @@ export function addMember(known) {
 }
 
 export function compact(revision) {
-  return confirm('Delete old versions?', `The history of all keys up to revision ${revision} is deleted. Their current values stay.`, {
+  return confirm('Delete old versions?', `The history of all keys up to revision ${revision} will be deleted. Current values are kept.`, {
     label: 'Compact',
     danger: true,
     run: () => administrate('v3/kv/compaction', {revision}),
@@ -58,7 +58,7 @@ export function takeSnapshot(node) {
   const cancellation = new AbortController();
   const progress = element('progress', {max: 1, hidden: true});
   return confirm('Save a snapshot?', [
-    element('p', null, 'The file contains all keys, leases and users, as this node has them. Keep it safe.'),
+    element('p', null, 'The file contains all keys, leases and users, as stored on this node. Keep it safe.'),
     progress,
   ], {
     label: 'Save',
@@ -74,7 +74,7 @@ export function takeSnapshot(node) {
         progress.value = read / (read + left);
       }, cancellation.signal));
       if (cancellation.signal.aborted) return;
-      if (read === 0 || left > 0) throw new ApiError('The download ended too early. Try again.', 0);
+      if (read === 0 || left > 0) throw new ApiError('The download was incomplete. Try again.', 0);
       save(new Blob(pieces), `${node}-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.snap`);
     },
   }).finally(() => cancellation.abort());
@@ -95,7 +95,7 @@ async function inPlainWords(run) {
   } catch (error) {
     if (isDenied(error) && error.message.startsWith('while there are no users'))
       throw new ApiError(
-        'Without users, this works only on the machine of the node. Open this page there, or enable authentication.', error.code);
+        'Without authentication, this works only on the node's own host. Open this page there, or enable authentication.', error.code);
     if (isDenied(error) && error.message === 'permission denied')
       throw new ApiError('Only a user with the role root can do this.', error.code);
     throw explain(error);

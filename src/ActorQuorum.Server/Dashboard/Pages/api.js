@@ -8,7 +8,7 @@ export const unauthenticated = 16;
 
 /** The status code that etcd returns for a call without a user. */
 export const userMissing = 3;
-const lost = 'The node does not answer. It may have stopped, or the network is interrupted.';
+const lost = 'The node is not responding. It may have stopped, or the network may be down.';
 
 /** A refused or failed call. `code` is gRPC's status code, or 0 if there was no answer. */
 export class ApiError extends Error {
@@ -103,7 +103,7 @@ async function read(response) {
   try {
     answer = JSON.parse(text);
   } catch {
-    throw new ApiError(text.trim() || `The node answered with the HTTP status ${response.status}.`, 0);
+    throw new ApiError(text.trim() || `The node returned HTTP status ${response.status}.`, 0);
   }
 
   if (!response.ok) throw new ApiError(answer.message ?? answer.error?.message ?? text, answer.code ?? answer.error?.grpc_code ?? 0);

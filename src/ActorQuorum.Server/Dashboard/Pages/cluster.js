@@ -19,7 +19,7 @@ export function open(root) {
   let overview = null;
   let stop = null;
   fill(root, parts.health, parts.numbers, parts.members, parts.actions, parts.elections);
-  fill(parts.health, element('p', {class: 'muted'}, 'Asking the node …'));
+  fill(parts.health, element('p', {class: 'muted'}, 'Connecting to the node …'));
 
   function show(next) {
     overview = next;
@@ -121,10 +121,10 @@ function renderConnectionError(error, overview) {
     return [headline('warn', 'Log in to see this cluster'), element('button', {class: 'primary', 'data-action': 'log-in'}, 'Log in')];
   const isRefused = error.code > 0;
   return [
-    headline('bad', isRefused ? 'The node refuses this page' : 'This node does not answer'),
+    headline('bad', isRefused ? 'The node denied access to this page' : 'This node is not responding'),
     element('p', null, error.message),
     !isRefused && overview && element('p', {class: 'muted'},
-      'The page reconnects automatically. Until then, all values below are out of date. Pages of other nodes: ',
+      'The page reconnects automatically. Until then, all values below are out of date. Other nodes: ',
       (overview.members ?? []).filter(member => member.id !== overview.node && member.client)
         .map((member, i) => [i > 0 && ', ', linkTo(member)])),
   ];
@@ -211,7 +211,7 @@ function renderElections(overview) {
       : element('ol', {class: 'elections'}, elections.map(election =>
         element('li', null,
           element('span', {class: 'muted'}, `${duration(election.age_ms ?? 0)} ago`),
-          element('span', null, election.leader ? [element('strong', null, election.leader), ' became leader'] : 'Nobody won',
+          element('span', null, election.leader ? [element('strong', null, election.leader), ' became leader'] : 'No leader was elected',
             election.cause && `: ${election.cause}`, element('span', {class: 'muted'}, ` (term ${election.term})`))))),
   ];
 }

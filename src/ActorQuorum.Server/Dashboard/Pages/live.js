@@ -38,7 +38,7 @@ export async function watch(range, onEvents, signal) {
   let [since, events] = [performance.now(), 0];
   try {
     await stream('v3/watch', {create_request: range}, result => {
-      if (result.canceled) throw new Error(result.cancel_reason || 'The changes since then were deleted.');
+      if (result.canceled) throw new Error(result.cancel_reason || 'Cannot resume the watch: its revision has been compacted.');
       const now = performance.now();
       if (now - since > second) [since, events] = [now, 0];
       events += result.events?.length ?? 0;

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Lays out the diagram. Clients run from top to bottom, and events are evenly spaced from left to right.</summary>
+/// <summary>Lays out the diagram with one row per client, and events evenly spaced from left to right.</summary>
 internal sealed class PictureLayout
 {
     public const int EventWidth = 64;
@@ -42,8 +42,8 @@ internal sealed class PictureLayout
     public bool Shows(ShownOperation operation) => _rows.ContainsKey(operation.Number);
 
     /// <summary>
-    /// Returns each operation's linearization point, as early as its call and its predecessor allow. Operations that fall between the
-    /// same two events are evenly spaced.
+    /// Places each operation's linearization point at the earliest position after both its invocation and the previous point.
+    /// Points that fall between the same two events are evenly spaced.
     /// </summary>
     public IEnumerable<(ShownOperation Operation, double X)> Points(PartialLinearization order)
     {

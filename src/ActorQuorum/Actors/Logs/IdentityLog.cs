@@ -18,8 +18,8 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
         {
             _hasLoggedForeignCluster = true;
             logger.LogError(
-                "{Node} has founded a new cluster, but its configured cluster already exists and has this node as a member. "
-                + "It ignores the leader of that cluster. "
+                "{Node} has bootstrapped a new cluster, but its configured cluster already exists and has this node as a member. "
+                + "It is ignoring the leader of that cluster. "
                 + "If its data directory was lost, stop the node, empty the directory, and start the node with --join", self);
         }
 
@@ -43,7 +43,7 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
                 "{Node} has a new data directory, and cannot vote until a majority of the other members has accepted it", self);
         else if (!missingFounders.IsEmpty)
             logger.LogInformation(
-                "{Node} waits for {Missing}: the first start needs all members, later starts need a majority",
+                "{Node} is waiting for {Missing}: the first start needs all members, later starts need a majority",
                 self, string.Join(", ", missingFounders.Select(nameOf)));
     }
 }

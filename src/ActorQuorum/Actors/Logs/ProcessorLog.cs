@@ -17,8 +17,8 @@ internal sealed class ProcessorLog(ILogger logger, string self, Func<MemberId, s
         if (names.Length == 0) return;
         var more = names.Length > NamesShown ? $" and {names.Length - NamesShown} more" : "";
         logger.LogWarning(
-            "{Member} runs a build without the processors {Processors}. "
-            + "The leader {Node} refuses commands for them while that member is connected",
+            "{Member} is running a build without the processors {Processors}. "
+            + "The leader {Node} will refuse commands for them while that member is connected",
             nameOf(member), string.Join(", ", names.Take(NamesShown)) + more, self);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
         if (change.To == Role.PreCandidate)
         {
             // Log a pre-vote only at debug level, because it changes nothing. If it succeeds, the change to candidate is logged below.
-            logger.LogDebug("{Node} asks for pre-votes in term {Term} ({Reason})", self, change.Term, Reason(change));
+            logger.LogDebug("{Node} is requesting pre-votes in term {Term} ({Reason})", self, change.Term, Reason(change));
             return;
         }
 
@@ -47,9 +47,9 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
         RoleCause.VotesWon => $"votes {string.Join(", ", change.Votes.Select(nameOf).Order(StringComparer.Ordinal))}",
         RoleCause.ElectionLost => "lost the election",
         RoleCause.HigherTerm => $"{nameOf(change.Other)} has a higher term",
-        RoleCause.LeaderHeard => $"{nameOf(change.Leader)} leads",
-        RoleCause.QuorumLost => "no majority answers",
-        RoleCause.HandedOver => $"{nameOf(change.Other)} hands over",
+        RoleCause.LeaderHeard => $"{nameOf(change.Leader)} is the leader",
+        RoleCause.QuorumLost => "lost contact with the majority",
+        RoleCause.HandedOver => $"{nameOf(change.Other)} is handing over",
         RoleCause.Detached => "it is no longer a member",
         _ => change.Cause.ToString(),
     };

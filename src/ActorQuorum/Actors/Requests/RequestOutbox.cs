@@ -70,7 +70,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
         }
         else
         {
-            SendError(to, reply, size, "was dropped because limits.client-memory is used up");
+            SendError(to, reply, size, "was dropped because limits.client-memory is exhausted");
         }
     }
 

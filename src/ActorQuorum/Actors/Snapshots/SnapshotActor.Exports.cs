@@ -99,7 +99,7 @@ internal sealed partial class SnapshotActor
         {
             if (export.Aborted.IsCancellationRequested) continue;
             _logger.LogWarning(
-                "{Node} cancels the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
+                "{Node} is cancelling the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
                 + "and a newer one. Free some space, and save the snapshot again.",
                 _node.Name, export.Head.Index);
             export.Abort(

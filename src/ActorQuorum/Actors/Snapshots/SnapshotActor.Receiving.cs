@@ -243,7 +243,7 @@ internal sealed partial class SnapshotActor
             _incoming = null;
             _installedTransfer = incoming.Offer.Transfer;
             _logger.LogInformation(
-                "{Node} installs a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
+                "{Node} is installing a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
                 _node.Name, _node.NameOf(incoming.From), incoming.Head.Metadata.Index, incoming.Offer.SizeBytes);
             _context.Storage.Tell(new InstallState(restore, incoming.Head.Metadata));
             CleanUp();
@@ -253,7 +253,7 @@ internal sealed partial class SnapshotActor
     private void Refuse(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
         _logger.LogWarning(
-            "{Node} refuses the snapshot from {Member}. Nothing was changed. {Reason}", _node.Name, _node.NameOf(incoming.From), why);
+            "{Node} rejected the snapshot from {Member}. Nothing was changed. {Reason}", _node.Name, _node.NameOf(incoming.From), why);
         Answer(incoming.From, incoming.Offer, 0, receipt, why);
         Abandon(incoming);
     }

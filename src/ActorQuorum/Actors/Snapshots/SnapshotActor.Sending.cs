@@ -55,7 +55,7 @@ internal sealed partial class SnapshotActor
         "{Member} installed a snapshot, but needs another one: "
         + "the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that are kept for it. "
         + "If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, on all members. "
-        + "Or write less until the member has caught up.",
+        + "Alternatively, reduce the write load until the member has caught up.",
         _node.NameOf(to), _node.Name, _options.HeldEntries, _options.HeldSizeBytes);
 
     /// <summary>Ends a transfer that the core no longer needs. The core is not notified.</summary>
@@ -64,7 +64,7 @@ internal sealed partial class SnapshotActor
         _queued.Remove(to);
         if (!_transfers.TryGetValue(to, out var transfer)) return;
         End(transfer);
-        _logger.LogInformation("{Node} stops sending its snapshot to {Member}, which no longer needs it.", _node.Name, _node.NameOf(to));
+        _logger.LogInformation("{Node} stopped sending its snapshot to {Member}, which no longer needs it.", _node.Name, _node.NameOf(to));
     }
 
     private void BeginQueued()
@@ -93,7 +93,7 @@ internal sealed partial class SnapshotActor
         var transfer = new OutgoingTransfer(to, term, snapshot, _files.Open(snapshot), _context.Now);
         _transfers[to] = transfer;
         _logger.LogInformation(
-            "{Node} sends {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
+            "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
             _node.Name, _node.NameOf(to), snapshot.Header.Metadata.Index, snapshot.SizeBytes);
         _disk.Run(() => transfer.Id = ReadTransferId(transfer.File), () => transfer.IsReady = true);
     }
@@ -220,7 +220,7 @@ internal sealed partial class SnapshotActor
     private void OnDamaged(OutgoingTransfer transfer, SnapshotProgress progress)
     {
         _logger.LogWarning(
-            "A snapshot for {Member} was damaged in transit ({Reason}). It is sent again from byte {Offset}.",
+            "A snapshot for {Member} was damaged in transit ({Reason}). Resending from byte {Offset}.",
             _node.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
         if (IsDamagedOnDisk(transfer, progress))
         {
@@ -247,7 +247,7 @@ internal sealed partial class SnapshotActor
     private void DiscardSnapshot(OutgoingTransfer transfer)
     {
         _logger.LogError(
-            "The snapshot of {Node} up to entry {Index} is damaged on disk. The node takes a new one. Check {Path} and the disk.",
+            "The snapshot of {Node} up to entry {Index} is damaged on disk. Taking a new one. Check {Path} and the disk.",
             _node.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
         _files.Discard(transfer.Snapshot);
         Fail(transfer, "it is damaged on this node's disk");

@@ -117,7 +117,7 @@ internal sealed partial class SnapshotActor
         draft.Writer?.Dispose();
         _disk.Run(() => _files.Files.Delete(_files.GetTempPath(draft.Head.Metadata.Index)), static () => { });
         _logger.LogWarning(
-            "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log grows.", _node.Name, why);
+            "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log will keep growing.", _node.Name, why);
         _context.Storage.Tell(new SnapshotEnded(_context.Now - draft.StartedAt));
         foreach (var request in draft.Exports) request.Failed(QuorumError.NoSpace, why);
         CancelSupersededExports();

@@ -70,7 +70,7 @@ internal sealed class HoconLexer(string text, string file)
         }
 
         if (_index > start) return text[start.._index];
-        throw Error($"'{text[_index]}' is not allowed here: put the text into \"quotes\" if it is part of a string.");
+        throw Error($"'{text[_index]}' is not allowed here: put the text in \"quotes\" if it is part of a string.");
     }
 
     // Whether a '+' belongs to a number such as 1e+5. Everywhere else it is a reserved character.

@@ -42,7 +42,7 @@ internal sealed partial class HoconResolver
     }
 
     private static ConfigurationException Undefined(SubstitutionNode substitution) => substitution.Origin.Error(
-        $"{substitution} is not defined, neither in the configuration nor in the environment: define it, or write "
+        $"{substitution} is not defined in the configuration or the environment: define it, or write "
         + $"${{?{substitution.SourcePath}}} if it is optional.");
 
     private ConfigurationException Cycle() => _chain[^1].Origin.Error(

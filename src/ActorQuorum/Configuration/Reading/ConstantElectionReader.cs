@@ -5,7 +5,7 @@ using ActorQuorum.Remoting;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Reads the settings of the constant election, and checks the range of each key. <c>reference.conf</c> documents the ranges.
+/// Reads and validates the settings for <c>election.protocol = constant</c>. See <c>reference.conf</c> for the allowed values.
 /// </summary>
 internal static class ConstantElectionReader
 {
@@ -45,7 +45,7 @@ internal static class ConstantElectionReader
         {
             throw Conflict(
                 section, "heartbeat", "stop-acting",
-                $"is invalid: stop-acting ({Ms(options.StopActing)}) must be at least twice the heartbeat of {Ms(options.Heartbeat)}, "
+                $"is invalid: 'stop-acting' ({Ms(options.StopActing)}) must be at least twice the heartbeat of {Ms(options.Heartbeat)}, "
                 + "or a single lost message would depose the master.");
         }
 
@@ -53,8 +53,8 @@ internal static class ConstantElectionReader
             ? options
             : throw Conflict(
                 section, "lost", "stop-acting",
-                $"is invalid: lost ({Ms(options.Lost)}) must be at least stop-acting ({Ms(options.StopActing)}) "
-                + $"plus heartbeat ({Ms(options.Heartbeat)}), "
+                $"is invalid: 'lost' ({Ms(options.Lost)}) must be at least 'stop-acting' ({Ms(options.StopActing)}) "
+                + $"plus 'heartbeat' ({Ms(options.Heartbeat)}), "
                 + "or the next master could act before the previous one has stopped.");
     }
 

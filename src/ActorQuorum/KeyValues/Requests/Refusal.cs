@@ -71,7 +71,7 @@ internal sealed record Refusal(int Code, string Error)
         "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead");
 
     public static Refusal UnknownCommand { get; } =
-        new(NotImplemented, "actorquorum: this version does not know the kind of the command");
+        new(NotImplemented, "actorquorum: this version does not support this kind of command");
 
     public CommandResult At(long revision) => new(Code, Error, revision, default);
 }

@@ -70,7 +70,7 @@ internal static partial class MessageEncoding
         {
             if (!ProcessFields.IsValidName(Encoding.UTF8.GetBytes(name)))
             {
-                throw new MalformedMessageException($"a text of {name.Length} characters is not the name of a processor");
+                throw new MalformedMessageException($"a string of {name.Length} characters is not a valid processor name");
             }
 
             if (string.CompareOrdinal(previous, name) >= 0)

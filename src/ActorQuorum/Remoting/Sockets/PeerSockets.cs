@@ -106,11 +106,11 @@ internal static class PeerSockets
     private static string Advice(SocketException e) => e.SocketErrorCode switch
     {
         SocketError.AddressAlreadyInUse =>
-            "another process listens there, maybe this node itself. Stop it, or give this member another peer address.",
+            "the address is in use, possibly by another instance of this node. Stop that process, or change this member's peer address.",
         SocketError.AddressNotAvailable =>
             "this machine does not have that address. Correct this member's peer address.",
         SocketError.AccessDenied =>
-            "the system does not permit it. Choose a port above 1023, or one that is not reserved.",
+            "permission denied. Choose a port above 1023, or one that is not reserved.",
         SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData =>
             "the name does not resolve. Correct this member's peer address, or use an IP address.",
         _ => $"{e.Message} ({e.SocketErrorCode}).",

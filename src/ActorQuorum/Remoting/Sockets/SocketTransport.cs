@@ -111,7 +111,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 + "or actorquorum.peers.insecure = true if only members can reach this port.");
         }
 
-        _log.Warning("Peers do not use TLS: everybody who can reach {0} can join, or act as a member. Protect this port.", address);
+        _log.Warning("Peers do not use TLS: anyone who can reach {0} can join, or act as a member. Protect this port.", address);
     }
 
     private async Task<AssociationHandle> AssociateAsync(Address remoteAddress)
@@ -215,7 +215,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             while (!received.HasFirstFrame())
             {
                 if (await received.FillAsync(handshake.Token).ConfigureAwait(false)) continue;
-                throw new IOException("it ended before its first message");
+                throw new IOException("it disconnected before sending a message");
             }
 
             listener.Notify(new InboundAssociation(Open(stream, received, remote)));

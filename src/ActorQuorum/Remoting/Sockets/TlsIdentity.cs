@@ -94,7 +94,7 @@ internal sealed class TlsIdentity
         chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ServerPurpose);
         if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
         return chain.Build(member) ? null : CertificateFile.Explain(
-            member, chain, "its certificate is a user's, not a member's",
+            member, chain, "it presented a user certificate instead of a member certificate",
             "its certificate is not signed by this cluster's certificate authority");
     }
 

@@ -60,7 +60,7 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await using var holder = Lock("free");
         await holder.WaitForOutputAsync("free/");
         var late = await CliProcess.RunAsync(Lock("free", "--wait", "300ms", "--", "true"));
-        (late.ExitCode, late.Errors).ShouldBe((1, "aq: another client has the lock free"));
+        (late.ExitCode, late.Errors).ShouldBe((1, "aq: another client holds the lock free"));
 
         Signals.Send(holder.Id, Signals.Interrupt);
 

@@ -49,7 +49,8 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await CliProcess.RunAsync("compact", $"{revision}", "--endpoints", node.ClientAddress);
         var watch = await CliProcess.RunAsync("watch", "compacted", "--rev", "1", "--endpoints", node.ClientAddress);
         (watch.ExitCode, watch.Errors).ShouldBe(
-            (1, $"aq: the changes from revision 1 on were compacted. To start from the oldest available revision, use --rev {revision}"));
+            (1, "aq: cannot watch from revision 1: it has been compacted. "
+                + $"To start from the oldest available revision, use --rev {revision}"));
     }
 
     private static async Task<bool> TryPutAsync(RealNode node)

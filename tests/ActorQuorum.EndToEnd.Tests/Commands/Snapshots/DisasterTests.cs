@@ -30,7 +30,7 @@ public sealed class DisasterTests
 
         // Without --join, a reset node waits and prints what to do.
         other.Start();
-        await other.Process!.WaitForOutputAsync("was reset: it waits until its cluster accepts it again");
+        await other.Process!.WaitForOutputAsync("was reset: it is waiting to rejoin its cluster");
         await other.KillAsync();
         other.Start("--join", survivor.ClientAddress);
         await WaitForVotersAsync(cluster, survivor, 2);

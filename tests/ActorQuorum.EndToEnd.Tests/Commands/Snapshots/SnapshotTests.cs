@@ -121,7 +121,7 @@ public sealed class SnapshotTests
         follower.Start();
         await Eventually.HoldsAsync(
             "the follower has installed a snapshot",
-            () => follower.Process!.Output.Contains("installs a snapshot", StringComparison.Ordinal),
+            () => follower.Process!.Output.Contains("is installing a snapshot", StringComparison.Ordinal),
             cluster.Describe);
         await Eventually.HoldsAsync(
             "the follower has all keys",
@@ -146,7 +146,7 @@ public sealed class SnapshotTests
         await cluster.StartAsync();
         await PutManyAsync(cluster, 30);
         var node = await cluster.FollowerAsync();
-        (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("Stop the node and run aq reset");
+        (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("Stop the node and run `aq reset`");
         await node.DisposeAsync();
         var unconfirmed = CliProcess.Start("reset", "-c", node.ConfigFile);
         unconfirmed.CloseInput();

@@ -45,7 +45,7 @@ public sealed class SimulateTests
         var run = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "5", "--nodes", "3", "--faults", faults);
 
         run.ExitCode.ShouldBe(0, run.ToString());
-        run.Output.Contains(" 0 of the voters, 0 joins", StringComparison.Ordinal).ShouldBe(!changesMembers, run.Output);
+        run.Output.Contains(" 0 voter changes, 0 joins", StringComparison.Ordinal).ShouldBe(!changesMembers, run.Output);
     }
 
     [Fact]

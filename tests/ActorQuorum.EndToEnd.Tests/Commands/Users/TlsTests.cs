@@ -29,7 +29,7 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         await CliProcess.RunAsync(CliProcess.StartProgram(
             "etcdctl", "--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", "--cacert", Path.Combine(foreign, "ca.crt"),
             "--command-timeout=5s", "get", "a"));
-        await cluster.Nodes[0].Process!.WaitForOutputAsync("closed a connection from 127.0.0.1: it refuses the certificate of this node");
+        await cluster.Nodes[0].Process!.WaitForOutputAsync("closed a connection from 127.0.0.1: it rejected this node's certificate");
     }
 
     [Fact]
@@ -80,15 +80,15 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         (await ConnectAsync("put", "e", "1", "--endpoints", node)).Errors
             .ShouldContain("If it needs TLS, use https:// or specify --cacert");
         (await ConnectAsync("put", "e", "1", "--endpoints", "https://" + node)).Errors
-            .ShouldContain("no trusted authority has signed its certificate");
+            .ShouldContain("its certificate is not signed by a trusted CA");
         var foreign = Path.Combine(cluster.Folder, "foreign");
         (await CliProcess.RunAsync("certs", "--dir", foreign)).ExitCode.ShouldBe(0);
         (await ConnectAsync("put", "e", "1", "--endpoints", node, "--cacert", Path.Combine(foreign, "ca.crt"))).Errors
-            .ShouldContain("no trusted authority has signed its certificate");
+            .ShouldContain("its certificate is not signed by a trusted CA");
         var refused = await ConnectAsync(
             "put", "e", "1", "--endpoints", node, "--cacert", cluster.File("ca.crt"),
             "--cert", Path.Combine(foreign, "user-root.crt"), "--key", Path.Combine(foreign, "user-root.key"));
-        refused.Errors.ShouldContain("If it needs a certificate, specify --cert and --key");
+        refused.Errors.ShouldContain("If it requires a client certificate, specify --cert and --key");
         refused.ExitCode.ShouldBe(3);
         (await CliProcess.RunAsync("get", "e", "--endpoints", node, "--cacert", "no.crt")).Errors
             .ShouldContain("--cacert cannot be read from no.crt");

@@ -16,8 +16,9 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await AssertPrintsAsync("User root created", "user", "add", Root);
         await AssertPrintsAsync("Role root is granted to user root", "user", "grant-role", "root", "root");
         await AssertPrintsAsync("Authentication Enabled", "auth", "enable");
-        await AssertFailsAsync("etcdserver: user name is empty. The cluster needs a user: pass --user, or set AQ_USER.", "get", "a");
-        await AssertFailsAsync("The cluster needs a user: pass --user, or set AQ_USER.", "status");
+        await AssertFailsAsync(
+            "etcdserver: user name is empty. The cluster requires authentication: pass --user, or set AQ_USER.", "get", "a");
+        await AssertFailsAsync("The cluster requires authentication: pass --user, or set AQ_USER.", "status");
         await AssertFailsAsync("etcdserver: authentication failed, invalid user ID or password", "get", "a", "--user", "root:wrong");
 
         await AssertPrintsAsync("Role shop created", "role", "add", "shop", "--user", Root);

@@ -115,7 +115,7 @@ public sealed class SnapshotExportTests
         slow.Export.Aborted.IsCancellationRequested.ShouldBeTrue();
         Should.Throw<QuorumException>(() => slow.Export.Read(0, new byte[8])).Error.ShouldBe(QuorumError.NoSpace);
         _rig.Log.Warnings.ShouldContain(
-            line => line.Contains("cancels the export of its snapshot up to entry 9", StringComparison.Ordinal));
+            line => line.Contains("is cancelling the export of its snapshot up to entry 9", StringComparison.Ordinal));
         slow.Export.Dispose();
         _rig.Tell(SnapshotTick.Instance);
         _rig.Files.Count.ShouldBe(1, "its file is deleted");

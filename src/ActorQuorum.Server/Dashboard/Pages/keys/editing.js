@@ -28,7 +28,7 @@ export async function createKey(folder) {
 export function removeKey(entry) {
   return confirm('Delete the key?', [
     element('p', {class: 'mono'}, nameNodes(entry.key)),
-    element('p', null, 'The key is deleted immediately, even if programs still use it.'),
+    element('p', null, 'The key will be deleted immediately, even if programs are still using it.'),
   ], {
     label: 'Delete',
     danger: true,
@@ -56,7 +56,7 @@ function valueField(value) {
     },
     showOther(entry) {
       other.hidden = !entry;
-      if (entry) fill(other, element('p', {class: 'muted'}, `Stored now, since revision ${entry.revision}:`), valueNode(entry.value));
+      if (entry) fill(other, element('p', {class: 'muted'}, `Current value (revision ${entry.revision}):`), valueNode(entry.value));
     },
   };
 }

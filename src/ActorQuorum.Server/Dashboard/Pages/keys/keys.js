@@ -40,7 +40,7 @@ export function open(root, parameters) {
   const state = element('span', {class: 'tag', role: 'status'});
   const stale = element('p', {class: 'card warning', role: 'status', hidden: true},
     'This node is not responding, or has no contact with a majority of the cluster. '
-    + 'You see the last known state, and nothing can be changed.');
+    + 'This page is showing the last known state and is read-only.');
   const problem = element('div', {class: 'card content', role: 'alert', hidden: true});
   const pages = element('p', {class: 'toolbar pages'});
   const list = keyList(folder, keyAddress, select);
@@ -68,7 +68,7 @@ export function open(root, parameters) {
     return pageAddress('keys', {prefix, from, key});
   }
 
-  /** Reads the keys until the prefix changes or the page is closed. */
+  /** Restarts the loop that keeps the key list up to date. The loop runs until the next call, or until the page is closed. */
   function read() {
     reading?.abort();
     reading = new AbortController();
@@ -95,7 +95,7 @@ export function open(root, parameters) {
         key: btoa(from || prefix || '\0'), range_end: btoa(page.next ?? prefixEnd(prefix)), start_revision: Number(page.revision) + 1,
       }, signal);
       if (isBusy) busyUntil = performance.now() + cooldownSeconds * 1000;
-      say(isBusy ? `many changes, shown every ${busySeconds} s` : 'not connected', 'warn');
+      say(isBusy ? `high write rate: refreshing every ${busySeconds} s` : 'not connected', 'warn');
       return isBusy ? 0 : reconnectSeconds;
     } catch (error) {
       if (signal.aborted) throw error;

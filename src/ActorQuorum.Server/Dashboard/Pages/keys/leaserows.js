@@ -104,7 +104,7 @@ function durationText(seconds) {
 
 function revokeLease(lease) {
   return confirm('Revoke the lease?', [
-    element('p', null, lease.keys.length === 0 ? 'It has no keys.' : 'Its keys are deleted immediately:'),
+    element('p', null, lease.keys.length === 0 ? 'It has no keys.' : 'Its keys will be deleted immediately:'),
     lease.keys.length > 0 && element('div', null, keyLinks(lease.keys)),
   ], {label: 'Revoke the lease', danger: true, run: () => ask('v3/lease/revoke', {ID: lease.id})});
 }
@@ -113,8 +113,8 @@ function revokeLock(lock) {
   const others = lock.lease.keys.length - 1;
   return confirm('Revoke the lock?', [
     element('p', null, element('strong', null, nameNodes(lock.name)),
-      lock.count > 1 ? ' then goes to the next client that waits.' : ' is then free.'),
-    element('p', null, 'The holder does not notice this immediately. For a few seconds, two programs can work at the same time.'),
+      lock.count > 1 ? ' will pass to the next waiting client.' : ' will be released.'),
+    element('p', null, 'The holder will not notice immediately. For a few seconds, two programs may both act as the holder.'),
     others > 0 && element('p', null,
       `This revokes the holder's lease, and also deletes its ${others.toLocaleString('en')} other ${others === 1 ? 'key' : 'keys'}.`),
   ], {label: 'Revoke the lock', danger: true, run: () => ask('v3/lease/revoke', {ID: lock.lease.id})});

@@ -44,10 +44,10 @@ export function open(root, parameters) {
       known = {leases: found.leases, locks: await readLocks(found.leases, signal)};
       noteHolders();
       problem.hidden = true;
-      locks.say(known.locks.length === 0 && 'Nobody holds or waits for a lock. To take one, run: aq lock NAME -- COMMAND');
+      locks.say(known.locks.length === 0 && 'No client is holding or waiting for a lock. To acquire one, run: aq lock NAME -- COMMAND');
       leases.say(found.count === 0 ? 'There are no leases.'
         : found.isPart && `These are the first ${found.leases.length} of ${found.count.toLocaleString('en')} leases. `
-          + 'Locks of other leases are not shown.');
+          + 'Locks attached to the remaining leases are not shown.');
       show();
       return Math.max(periodSeconds, found.leases.length / leasesPerSecond);
     } catch (error) {

@@ -24,7 +24,7 @@ const kinds = {
     label: sent => sent.isGranted ? 'yes' : 'no',
     text: (sent, to) => sent.isPreVote
       ? `answers ${to}: ${sent.isGranted ? 'yes, I would' : 'no, I would not'}.`
-      : sent.isGranted ? `sends its vote in term ${sent.term} to ${to}.` : `refuses ${to} its vote in term ${sent.term}.`,
+      : sent.isGranted ? `sends its vote in term ${sent.term} to ${to}.` : `refuses to vote for ${to} in term ${sent.term}.`,
   },
   TimeoutNow: {topic: 'election', label: () => 'take over', text: (_, to) => `asks ${to} to take over as the leader.`},
   AppendEntries: {

@@ -117,7 +117,7 @@ const violation = ({guarantee, reason, end}) => element('p', {class: 'card viola
 const markTexts = {
   lead: node => `${node} becomes the leader`, stop: node => `${node} stops`, start: node => `${node} starts`, fail: node => `${node} fails`,
   pause: node => `${node} is paused`, disk: node => `the disk of ${node} changes`,
-  cut: () => 'the network is cut', heal: () => 'the network works again',
+  cut: () => 'the network is cut', heal: () => 'the network recovers',
 };
 
 /** A slider that selects which part of the run to load. */
@@ -126,7 +126,7 @@ function wholeRun(given, {marks, slices, end}) {
   const last = (slices.at(-1)?.at ?? 0) + 1e6;
   if (from === 0 && last >= end) return null;
   const texts = marks.map(({at, is, node}) => ({at, kind: is === 'lead' ? 'election' : 'fault', text: markTexts[is](node)}));
-  const timeline = createTimeline('Start of the shown part', {begin: 0, end}, texts, () => {});
+  const timeline = createTimeline('Start of the visible range', {begin: 0, end}, texts, () => {});
   timeline.root.addEventListener('change', event =>
     go('replay', {...given, at: null, events: null, from: Math.floor(event.target.value / 1e6)}));
   timeline.show(from);

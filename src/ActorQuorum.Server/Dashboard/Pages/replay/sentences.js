@@ -74,7 +74,7 @@ const describers = {
   broken: ({text}) => `The run ends here, because a guarantee is violated. ${text}`,
   fault: ({what, node}) => (faults[what] ?? (() => `${node}: ${what}`))(node),
   cut: (event, before, after, events) => cutText(after, events),
-  heal: () => 'The network works again.',
+  heal: () => 'The network recovers.',
   members: ({node, voters, isJoint}, before, after) => after.nodes[node].role === 'Leader' && `${before.nodes[node].voters}` !== `${voters}`
     ? {text: `${node} uses the voters ${formatList(voters)}${isJoint ? ' in two groups, and needs a majority of each' : ''}.`, topic: 'log'}
     : null,
@@ -83,10 +83,10 @@ const describers = {
 function roleText({node, role, was, term, leader, cause, other, silence, votes}) {
   switch (cause) {
     case 'LeaderSilent':
-      if (role === 'Follower') return `${node} no longer waits for its silent leader.`;
+      if (role === 'Follower') return `${node} stops waiting for its unresponsive leader.`;
       return other
         ? `${node} has heard nothing from ${other} for ${milliseconds(silence)}. It asks whether it could win an election.`
-        : `${node} knows no leader. It asks whether it could win an election.`;
+        : `${node} has no leader. It asks whether it could win an election.`;
     case 'PreVotesWon': return `${node} could win, and becomes a candidate in term ${term}.`;
     case 'HandedOver': return `${node} becomes a candidate in term ${term}, because the leader hands over to it.`;
     case 'VotesWon': return `${node} leads term ${term}, with the votes of ${formatList(votes)}.`;
