@@ -151,6 +151,7 @@ internal sealed partial class NodeActor
 
     private void OnForwardReply(MemberId from, ForwardReply reply)
     {
+        _memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (_pending.Find(reply.RequestId) is not { Stage: RequestStage.Forwarded } request || request.ForwardedTo != from) return;
         if (reply.Result is { } result)
         {

@@ -24,6 +24,7 @@ internal sealed partial class NodeActor(
     : TurnActor(context.Environment, turnLimit)
 {
     private readonly PendingRequests _pending = pending;
+    private readonly MemoryBudget _memory = memory;
     private readonly RequestOutbox _outbox = new(peers, memory);
     private ShutdownReason? _shutdown;
     private long _lastTermWithLeader;

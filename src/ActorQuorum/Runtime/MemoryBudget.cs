@@ -74,28 +74,25 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(IsForParts ? 2 * sizeBytes : sizeBytes);
 
-    /// <summary>
-    /// Allocates the array for an answer that is already charged to the budget. Starts a background garbage collection if many
-    /// large answers have been allocated since the last one.
-    /// </summary>
+    /// <summary>Allocates the array for an answer that is already charged to the budget.</summary>
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public byte[] AllocateAnswer(int sizeBytes)
     {
-        if (parent is not null) return parent.AllocateAnswer(sizeBytes);
-        if (sizeBytes >= LargeObjectBytes)
-        {
-            var collections = GC.CollectionCount(GC.MaxGeneration);
-            if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
-            if (Interlocked.Add(ref _allocatedBytes, sizeBytes) > limitBytes / ShareOfOldAnswers)
-            {
-                Interlocked.Exchange(ref _allocatedBytes, 0);
-
-                // Skip this in batch mode, which has no background GC. A collection would pause the process.
-                if (GCSettings.LatencyMode != GCLatencyMode.Batch) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-            }
-        }
-
+        (parent ?? this).RecordArrays(sizeBytes, count: 1);
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
+    }
+
+    /// <summary>Counts short-lived arrays. Starts a background garbage collection if many large ones have piled up.</summary>
+    public void RecordArrays(int sizeBytes, int count)
+    {
+        if (sizeBytes < LargeObjectBytes) return;
+        var collections = GC.CollectionCount(GC.MaxGeneration);
+        if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
+        if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= limitBytes / ShareOfOldAnswers) return;
+        Interlocked.Exchange(ref _allocatedBytes, 0);
+
+        // Batch mode has no background collections, so a collection would pause the process.
+        if (GCSettings.LatencyMode != GCLatencyMode.Batch) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
     }
 
     public void ReturnAnswer(long sizeBytes)

@@ -11,6 +11,9 @@ namespace ActorQuorum.Actors.Requests;
 /// </summary>
 internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
 {
+    /// <summary>Roughly how many times a message is copied when it is sent, and again when it is received.</summary>
+    public const int RemotingCopies = 4;
+
     // Larger requests are sent immediately, so that the sender learns if they exceed the frame size. A full batch never does.
     private const int SmallBytes = 16 << 10;
     private const int BatchBytes = 32 << 10;
@@ -95,6 +98,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
     private void SendLarge(MemberId to, ForwardReply reply, int size)
     {
         _largeBytes += size;
+        memory.RecordArrays(size, RemotingCopies);
         if (!peers.Send(to, reply)) SendError(to, reply, size, "is too large for a message between nodes");
     }
 
