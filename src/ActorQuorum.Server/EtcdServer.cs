@@ -68,7 +68,7 @@ public sealed class EtcdServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         var self = options.Members.Single(member => member.Name == options.Name);
-        var address = self.Client.Length > 0 ? self.Client : "127.0.0.1:0";
+        var address = self.ClientAddress.Length > 0 ? self.ClientAddress : "127.0.0.1:0";
         return StartAsync(node, address, options.Limits, options.Metrics, options.Server, loggers, TimeProvider.System, cancellationToken);
     }
 

@@ -24,7 +24,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
-        IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        IReadOnlyCollection<MemberOptions> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var catchUpTimeout = timeout ?? s_attachTimeout;
         ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
@@ -38,7 +38,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberOptions> newcomers, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), cancellationToken);
 
     /// <summary>Turns learners that have caught up into voters.</summary>
@@ -65,7 +65,8 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
-    public Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, NewMember contact, CancellationToken cancellationToken = default)
+    public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
+        MemberId member, MemberOptions contact, CancellationToken cancellationToken = default)
     {
         var change = new UpdateContact(member, ToValidContact(contact, isAdded: false));
         if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
@@ -88,7 +89,7 @@ public sealed partial class QuorumNode : IMembershipNode
         return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
-    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<NewMember> newcomers)
+    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberOptions> newcomers)
     {
         ArgumentNullException.ThrowIfNull(newcomers);
         if (newcomers.Count > Membership.MaxMembers)
@@ -113,7 +114,7 @@ public sealed partial class QuorumNode : IMembershipNode
     }
 
     /// <summary>Applies the same rules as the configuration file, so that no invalid name or address ever reaches the log.</summary>
-    private static MemberContact ToValidContact(NewMember member, bool isAdded)
+    private static MemberContact ToValidContact(MemberOptions member, bool isAdded)
     {
         ArgumentNullException.ThrowIfNull(member);
         if (member.Name.Length > 0 && MembersReader.ValidateName(member.Name) is { } why)

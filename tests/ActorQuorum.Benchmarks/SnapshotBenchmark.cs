@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Capabilities;
-using ActorQuorum.Configuration;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using Google.Protobuf;

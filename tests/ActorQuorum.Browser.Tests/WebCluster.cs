@@ -62,7 +62,8 @@ public sealed class WebCluster : IAsyncDisposable
         return _running.Keys.Order(StringComparer.Ordinal).First(name => name != leader);
     }
 
-    public string GetPageUrl(string name, string route = "") => $"http://{_members.Single(member => member.Name == name).Client}/#/{route}";
+    public string GetPageUrl(string name, string route = "") =>
+        $"http://{_members.Single(member => member.Name == name).ClientAddress}/#/{route}";
 
     public async ValueTask DisposeAsync()
     {

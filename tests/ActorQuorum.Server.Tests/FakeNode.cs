@@ -108,11 +108,11 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     }
 
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
-        IReadOnlyCollection<NewMember> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberOptions> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Members.AddRange(newcomers.Select((newcomer, i) => CreateMember(newcomer, i) with { IsLearner = true })));
 
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<NewMember> newcomers, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberOptions> newcomers, CancellationToken cancellationToken = default) =>
         AttachAsync(newcomers, null, cancellationToken);
 
     public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
@@ -123,14 +123,15 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Members.RemoveAll(member => members.Contains(member.Id)));
 
-    public Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, NewMember contact, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
+        MemberId member, MemberOptions contact, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Replace([member], found => found with
         {
             PeerAddress = contact.PeerAddress.Length > 0 ? contact.PeerAddress : found.PeerAddress,
             ClientAddress = contact.ClientAddress.Length > 0 ? contact.ClientAddress : found.ClientAddress,
         }));
 
-    private static MemberInfo CreateMember(NewMember newcomer, int number) =>
+    private static MemberInfo CreateMember(MemberOptions newcomer, int number) =>
         new(new MemberId(0xC3 + (ulong)number), newcomer.Name, newcomer.PeerAddress, newcomer.ClientAddress);
 
     private void Replace(IEnumerable<MemberId> members, Func<MemberInfo, MemberInfo> update)

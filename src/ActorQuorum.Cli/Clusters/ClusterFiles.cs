@@ -58,7 +58,7 @@ internal sealed class ClusterFiles
         if (nodes is { } requestedCount && requestedCount != members.Count)
             throw Mismatch($"{members.Count} nodes", $"--nodes {members.Count}");
         if (basePort is { } port && Plan(members.Count, new PortPlan(port)) is var planned && !planned.SequenceEqual(members))
-            throw Mismatch($"other ports ({members[0].Client}, ...)", "no --base-port");
+            throw Mismatch($"other ports ({members[0].ClientAddress}, ...)", "no --base-port");
         return members;
     }
 
@@ -105,7 +105,8 @@ internal sealed class ClusterFiles
                 "# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n")
             .Append("actorquorum.cluster {\n  id = \"local\"\n  members {\n");
         foreach (var member in members)
-            text.Append(FormattableString.Invariant($"    {member.Name} {{ peer = \"{member.Peer}\", client = \"{member.Client}\" }}\n"));
+            text.Append(FormattableString.Invariant(
+                $"    {member.Name} {{ peer = \"{member.PeerAddress}\", client = \"{member.ClientAddress}\" }}\n"));
         return text.Append("  }\n}\n").ToString();
     }
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli.Clusters;
 
@@ -22,8 +21,8 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
     {
         foreach (var member in members)
         {
-            PortPlan.CheckFree(member.Client, $"clients of {member.Name}");
-            PortPlan.CheckFree(member.Peer, $"peers of {member.Name}");
+            PortPlan.CheckFree(member.ClientAddress, $"clients of {member.Name}");
+            PortPlan.CheckFree(member.PeerAddress, $"peers of {member.Name}");
         }
 
         using var stop = new StopRequests(belongsToCluster: false);
@@ -127,7 +126,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, Clust
 
     private void PrintHint()
     {
-        var endpoints = string.Join(',', members.Select(member => member.Client));
+        var endpoints = string.Join(',', members.Select(member => member.ClientAddress));
         var isDefault = endpoints == string.Join(',', EndpointList.Default);
         string[] tail = isDefault ? [] : ["--endpoints", endpoints];
         Console.WriteLine($"{members.Count} nodes on this machine. Clients (etcd v3, gRPC): {endpoints}");

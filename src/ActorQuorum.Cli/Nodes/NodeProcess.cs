@@ -40,7 +40,7 @@ internal sealed class NodeProcess : IAsyncDisposable
             var logger = loggers.CreateLogger<NodeProcess>();
             logger.LogInformation(
                 "serving clients at {Client}{Tls}, peers at {Peer}",
-                self.Client, options.Server.Tls is null ? "" : " with TLS", self.Peer);
+                self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
             if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
             return new NodeProcess(node, server, logger);
         }

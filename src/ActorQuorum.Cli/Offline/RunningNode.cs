@@ -24,7 +24,7 @@ internal sealed class RunningNode : IDisposable
     {
         // No lock is needed, because the file is always replaced atomically.
         _identity = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
-        var address = options.Server.AdminAddress ?? options.Members.Single(member => member.Name == options.Name).Client;
+        var address = options.Server.AdminAddress ?? options.Members.Single(member => member.Name == options.Name).ClientAddress;
         _endpoint = new(
             address, Login.FromEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
         _inUse = inUse;

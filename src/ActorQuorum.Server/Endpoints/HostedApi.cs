@@ -155,7 +155,7 @@ internal sealed class HostedApi : IDisposable
     {
         // Metrics are exported from now on, even without requests.
         _ = _api.Value;
-        var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.Client ?? "";
+        var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.ClientAddress ?? "";
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (client.Length > 0 && addresses.Count > 0

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Remoting.Messages;
 

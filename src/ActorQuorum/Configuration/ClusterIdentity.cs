@@ -19,8 +19,9 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
         MemberInfo[] members =
         [
             .. options.Members
-                .Select(member =>
-                    new MemberInfo(ComputeMemberId(options.ClusterName, member.Name, member.Peer), member.Name, member.Peer, member.Client))
+                .Select(member => new MemberInfo(
+                    ComputeMemberId(options.ClusterName, member.Name, member.PeerAddress),
+                    member.Name, member.PeerAddress, member.ClientAddress))
                 .OrderBy(member => member.Name, StringComparer.Ordinal),
         ];
         return new(clusterId, members.Single(member => member.Name == options.Name), members);
@@ -40,7 +41,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     private static ClusterIdentity Create(NodeOptions options, ClusterJoin join)
     {
         var configured = options.Members.Single(member => member.Name == options.Name);
-        var self = new MemberInfo(join.Self, configured.Name, configured.Peer, configured.Client);
+        var self = new MemberInfo(join.Self, configured.Name, configured.PeerAddress, configured.ClientAddress);
         MemberInfo[] members =
         [
             .. join.Members.Where(member => member.Id != self.Id).Append(self).OrderBy(member => member.Name, StringComparer.Ordinal),

@@ -30,18 +30,18 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         }
 
         var found = members.FirstOrDefault(member => member.Name == self.Name)
-            ?? members.FirstOrDefault(member => member.Name.Length == 0 && member.PeerAddress == self.Peer)
+            ?? members.FirstOrDefault(member => member.Name.Length == 0 && member.PeerAddress == self.PeerAddress)
             ?? throw new InvalidOperationException(
-                $"{self.Name} ({self.Peer}) is not a member of this cluster yet (members {FormatNames(members)}). "
-                + $"Add it first: aq member add {self.Name}={self.Peer},{self.Client}");
-        if (found.PeerAddress != self.Peer)
+                $"{self.Name} ({self.PeerAddress}) is not a member of this cluster yet (members {FormatNames(members)}). "
+                + $"Add it first: aq member add {self.Name}={self.PeerAddress},{self.ClientAddress}");
+        if (found.PeerAddress != self.PeerAddress)
         {
             throw new InvalidOperationException(
-                $"{self.Name} was added with the peer address {found.PeerAddress}, but its configuration has {self.Peer}. "
-                + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.Peer}");
+                $"{self.Name} was added with the peer address {found.PeerAddress}, but its configuration has {self.PeerAddress}. "
+                + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.PeerAddress}");
         }
 
-        var updated = found with { Name = self.Name, ClientAddress = self.Client };
+        var updated = found with { Name = self.Name, ClientAddress = self.ClientAddress };
         return new(clusterId, found.Id, [.. members.Select(member => member.Id == found.Id ? updated : member)]);
     }
 

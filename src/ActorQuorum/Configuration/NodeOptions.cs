@@ -3,12 +3,6 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;
 
-/// <summary>A founding member of the cluster, from the configuration.</summary>
-/// <param name="Name">The member's name, unique in the cluster.</param>
-/// <param name="Peer">The host:port that other members connect to.</param>
-/// <param name="Client">The host:port that clients connect to.</param>
-public sealed record MemberOptions(string Name, string Peer, string Client);
-
 /// <summary>All settings of one node. <c>reference.conf</c> explains each default.</summary>
 public sealed record NodeOptions
 {

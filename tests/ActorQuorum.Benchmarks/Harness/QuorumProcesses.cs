@@ -14,7 +14,7 @@ internal sealed class QuorumProcesses : ThreeProcesses
     {
         _settings = settings;
         _files = ClusterFiles.In(Files.Path);
-        Endpoints = [.. _files.GetOrCreateMembers(3, BasePort).Select(member => member.Client)];
+        Endpoints = [.. _files.GetOrCreateMembers(3, BasePort).Select(member => member.ClientAddress)];
         foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.GetConfigPath(name), settings);
     }
 

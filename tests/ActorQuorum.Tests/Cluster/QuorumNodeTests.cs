@@ -156,9 +156,9 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     public async Task A_peer_port_in_use_is_reported_and_the_data_directory_is_released()
     {
         var members = Members(1);
-        using var other = new TcpListener(IPEndPoint.Parse(members[0].Peer));
+        using var other = new TcpListener(IPEndPoint.Parse(members[0].PeerAddress));
         other.Start();
-        (await Should.ThrowAsync<IOException>(() => StartAsync(members[0], members, new()))).Message.ShouldContain(members[0].Peer);
+        (await Should.ThrowAsync<IOException>(() => StartAsync(members[0], members, new()))).Message.ShouldContain(members[0].PeerAddress);
         other.Stop();
         await StartAsync(members[0], members, new());
     }

@@ -36,7 +36,8 @@ public sealed class RepairTests
         await node.SoloAsync().InTime();
         var clusterId = node.Status.ClusterId;
         var members = await Retry.WhileAsync(
-            () => node.AttachAsync([new("n2", SoloOptions("n2").Members[0].Peer), new("n3", SoloOptions("n3").Members[0].Peer)]),
+            () => node.AttachAsync(
+                [new("n2", SoloOptions("n2").Members[0].PeerAddress), new("n3", SoloOptions("n3").Members[0].PeerAddress)]),
             QuorumError.NoLeader, QuorumError.ChangeInProgress);
         foreach (var name in new[] { "n2", "n3" })
             await cluster.StartAsync(

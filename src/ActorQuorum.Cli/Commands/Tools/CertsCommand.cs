@@ -96,7 +96,8 @@ internal static class CertsCommand
     }
 
     private static IEnumerable<Node> LoadNodes(string config) =>
-        NodeOptionsReader.LoadMembers(config).Select(member => new Node(member.Name, [GetHost(member.Peer), GetHost(member.Client)]));
+        NodeOptionsReader.LoadMembers(config)
+            .Select(member => new Node(member.Name, [GetHost(member.PeerAddress), GetHost(member.ClientAddress)]));
 
     private static string GetHost(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');
 
