@@ -27,6 +27,10 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     // Encodes RangeRequest.serializable = true. It can be appended to a request, because in protobuf the last value of a field wins.
     private static readonly byte[] s_serializable = [7 << 3, 1];
 
+    private long _term;
+
+    public long Term => Volatile.Read(ref _term);
+
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
@@ -105,20 +109,25 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private static StoreChange ToChange(Event change) =>
         new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
 
-    private static long ReadRevision(ReadOnlyMemory<byte> answer)
+    private static ResponseHeader ReadHeader(ReadOnlyMemory<byte> answer)
     {
         var reader = new WireReader(answer.Span);
         while (reader.Next())
         {
             if (reader.Tag == WireReader.MakeTag(1, WireType.Length))
-                return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span).Revision;
+                return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span);
             reader.Skip();
         }
 
-        return 0;
+        return new();
     }
 
-    private static CommandResult ReadAnswer(ByteString answer) => new(0, null, ReadRevision(answer.Memory), answer.Memory);
+    private CommandResult ReadAnswer(ByteString answer)
+    {
+        var header = ReadHeader(answer.Memory);
+        Volatile.Write(ref _term, (long)header.RaftTerm);
+        return new(0, null, header.Revision, answer.Memory);
+    }
 
     private Task<CommandResult> SendAsync(
         Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, bool isWrite, CancellationToken cancellationToken) =>

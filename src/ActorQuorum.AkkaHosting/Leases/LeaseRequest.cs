@@ -26,7 +26,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     // A lease's remaining time is reported in whole seconds, so it takes over a second to tell whether the holder has renewed it.
     private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1.1);
 
-    // A new leader resets the timers of all leases, which looks like a renewal. Only a second renewal proves that the holder is alive.
+    // A new leader resets the timers of all leases, which looks like a renewal. Renewals therefore count only within one term.
+    // Two are required, because the term can change before the timers are reset.
     private const int RequiredRenewals = 2;
 
     private bool _hasWarned;
@@ -85,14 +86,15 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     {
         await Task.Delay(s_firstPause, cancellationToken).ConfigureAwait(false);
         var previousHolder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
-        var renewals = 0;
+        var (term, renewals) = (locks.Term, 0);
         while (true)
         {
             await Task.Delay(s_renewalPause, cancellationToken).ConfigureAwait(false);
             var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
             if (holder is null && previousHolder is null) return false;
-            if (holder is not null && previousHolder is not null
-                && (holder.Id != previousHolder.Id || (holder.Remaining >= previousHolder.Remaining && ++renewals == RequiredRenewals)))
+            if (locks.Term != term) (term, renewals) = (locks.Term, 0);
+            else if (holder?.Remaining >= previousHolder?.Remaining) renewals++;
+            if (holder is not null && previousHolder is not null && (holder.Id != previousHolder.Id || renewals == RequiredRenewals))
                 return true;
             previousHolder = holder;
         }

@@ -49,6 +49,9 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         _holder = ByteString.CopyFromUtf8(_options.Holder);
     }
 
+    /// <inheritdoc cref="IStoreGateway.Term"/>
+    internal long Term => _store.Term;
+
     /// <summary>Acquires a lock, waiting until it is free.</summary>
     /// <param name="name">The name of the lock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>

@@ -6,6 +6,9 @@ namespace ActorQuorum.Stores;
 /// <summary>Sends key-value and lease requests, either to a node in this process or over the network to a cluster.</summary>
 internal interface IStoreGateway
 {
+    /// <summary>The most recently observed Raft term, or 0 if it is unknown.</summary>
+    long Term => 0;
+
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
@@ -18,6 +21,8 @@ internal interface IStoreGateway
 
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
+    public long Term => node.Status.Term;
+
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         node.ProposeAsync(command, cancellationToken);
 

@@ -28,6 +28,9 @@ public sealed class QuorumStore
 
     internal QuorumLeases Leases => new(_gateway) { Caller = Caller };
 
+    /// <inheritdoc cref="IStoreGateway.Term"/>
+    internal long Term => _gateway.Term;
+
     /// <summary>Reads a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="consistency">The consistency level of the read.</param>

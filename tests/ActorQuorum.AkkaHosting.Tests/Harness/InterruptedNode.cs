@@ -4,8 +4,8 @@ using ActorQuorum.KeyValues.Watches;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
-/// <summary>A node that runs a callback right after the first query for a lease's remaining time.</summary>
-internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : IQuorumNode, IWatchedNode
+/// <summary>A node that runs a callback right after each of the first queries for a lease's remaining time.</summary>
+internal sealed class InterruptedNode(QuorumNode node, int interruptions, Func<Task> interrupt) : IQuorumNode, IWatchedNode
 {
     private int _queries;
 
@@ -23,7 +23,7 @@ internal sealed class InterruptedNode(QuorumNode node, Func<Task> interrupt) : I
     {
         var answer = await node.QueryAsync(query, consistency, cancellationToken);
         if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.LeaseTimeToLive
-            && Interlocked.Increment(ref _queries) == 1)
+            && Interlocked.Increment(ref _queries) <= interruptions)
             await interrupt();
         return answer;
     }

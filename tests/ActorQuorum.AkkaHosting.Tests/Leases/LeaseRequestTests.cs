@@ -39,20 +39,23 @@ public sealed class LeaseRequestTests
     /// resolver would shut down the surviving side.
     /// </summary>
     [Fact]
-    public async Task A_dead_holder_does_not_seem_alive_after_an_election()
+    public async Task A_dead_holder_does_not_seem_alive_after_elections()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);
-        var leader = await quorum.LeaderAsync();
-        var dead = quorum.Nodes.First(node => node != leader);
+        var node = await quorum.LeaderAsync();
+        var dead = quorum.Nodes.First(other => other != node);
         await using var lost = new QuorumLocks(dead.Store, new() { TimeToLive = TimeSpan.FromSeconds(6) });
-        await lost.AcquireAsync("sbr").InTime();
-        var lease = (await leader.Leases.ListAsync().InTime()).Single();
+        await Retry.WhileAsync(() => lost.AcquireAsync("sbr"), QuorumError.OutcomeUnknown, QuorumError.NoLeader);
         await dead.StopAsync().InTime();
-        await Eventually.ShouldBeAsync(
-            async () => (await leader.Leases.GetAsync(lease))!.Remaining < TimeSpan.FromSeconds(4), "the holder has stopped renewing");
 
-        await using var locks = new QuorumLocks(new(new InterruptedNode(leader, () => leader.HandOverAsync(Eventually.Deadline))));
+        await using var locks = new QuorumLocks(new(new InterruptedNode(node, interruptions: 3, ElectAsync)));
         await using var held = await new LeaseRequest(locks, "sbr", Eventually.Deadline).RunAsync(default).InTime();
         held.ShouldNotBeNull();
+
+        async Task ElectAsync()
+        {
+            var leader = await quorum.LeaderAsync(quorum.Nodes.Where(other => other != dead));
+            await leader.HandOverAsync(Eventually.Deadline);
+        }
     }
 }
