@@ -99,7 +99,7 @@ public sealed class SnapshotFormatTests
         byte[] head = _whole.ToArray();
         BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(12), int.MaxValue);
         Should.Throw<SnapshotDamagedException>(() => Read(head, out _))
-            .Message.ShouldContain("header has a length of 2147483647 bytes");
+            .Message.ShouldContain("header has an invalid length of 2147483647 bytes");
 
         byte[] block = _whole.ToArray();
         int at = BinaryPrimitives.ReadInt32LittleEndian(block.AsSpan(12));
