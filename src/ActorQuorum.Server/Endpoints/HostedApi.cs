@@ -155,7 +155,7 @@ internal sealed class HostedApi : IDisposable
     {
         // Create the API now, so that metrics are exported even if no request ever arrives.
         _ = _api.Value;
-        var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.Client ?? "";
+        var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.ClientAddress ?? "";
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (client.Length > 0 && addresses.Count > 0
