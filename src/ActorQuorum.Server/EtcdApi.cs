@@ -79,7 +79,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var (request, path) = (context.Request, context.Request.Path.Value!);
         try
         {
-            if (GrpcMiddleware.IsGrpc(request) && request.Headers.Origin.Count == 0) _grpc.RefuseUnknownMethod(context);
+            if (GrpcMiddleware.IsGrpc(request) && request.Headers.Origin.Count == 0)
+                _grpc.RefuseUnknownMethod(context, _routes.HasService(path));
             else if (_browsers.Validate(request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
             else if (_pages.Find(path) is { } page) await ServePageAsync(context, page);
             else if (JsonGateway.Owns(path)) await _gateway.AnswerAsync(context);

@@ -24,9 +24,9 @@ internal sealed class GrpcMiddleware(
     public static bool IsGrpc(HttpRequest request) =>
         HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(ContentType, StringComparison.OrdinalIgnoreCase) == true;
 
-    public void RefuseUnknownMethod(HttpContext context)
+    public void RefuseUnknownMethod(HttpContext context, bool isServiceKnown)
     {
-        Refuse(context.Response, new(StatusCode.Unimplemented, "Method is unimplemented."));
+        Refuse(context.Response, new(StatusCode.Unimplemented, isServiceKnown ? "Method is unimplemented." : "Service is unimplemented."));
         instruments.RecordCall(ServerInstruments.Grpc, method: null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
     }
 

@@ -30,6 +30,10 @@ internal sealed class GrpcRoutes
     public GrpcRoute? Find(HttpRequest request) =>
         HttpMethods.IsPost(request.Method) && _routes.TryGetValue(request.Path.Value!, out var route) ? route : null;
 
+    /// <summary>Whether the path belongs to a known service, even if its method is unknown.</summary>
+    public bool HasService(string path) =>
+        path.Split('/', 3) is [_, var service, _] && _routes.Values.Any(route => route.Method.ServiceName == service);
+
     private sealed class Builder(IServiceProvider services) : IEndpointRouteBuilder
     {
         public IServiceProvider ServiceProvider => services;
