@@ -95,7 +95,8 @@ async function inPlainWords(run) {
   } catch (error) {
     if (isDenied(error) && error.message.startsWith('while there are no users'))
       throw new ApiError(
-        'Without authentication, this works only on the node's own host. Open this page there, or enable authentication.', error.code);
+        'Without authentication, this works only on the host that runs the node. Open this page there, or enable authentication.',
+        error.code);
     if (isDenied(error) && error.message === 'permission denied')
       throw new ApiError('Only a user with the role root can do this.', error.code);
     throw explain(error);
