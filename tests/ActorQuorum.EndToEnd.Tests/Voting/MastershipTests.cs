@@ -46,7 +46,7 @@ public sealed class MastershipTests
 
         var restartedA = network.Start("A", network.Port(7));
         await restartedA.WaitForMasterAsync("B");
-        foreach (var node in (VotingMember[])[b, c]) await node.Process.WaitForOutputAsync("has A (127.0.0.1:");
+        foreach (var node in (VotingMember[])[b, c]) await node.Process.WaitForOutputAsync("reconnected to A (127.0.0.1:");
 
         await b.LeaveAsync();
 
@@ -59,7 +59,7 @@ public sealed class MastershipTests
 
         var rejoined = network.Start("B", network.Port(8));
         await rejoined.WaitForMasterAsync("C");
-        await c.Process.WaitForOutputAsync("has B (127.0.0.1:");
+        await c.Process.WaitForOutputAsync("reconnected to B (127.0.0.1:");
     }
 
     [SkippableFact]
