@@ -17,6 +17,9 @@ internal static class AttackBenchmark
     private const int StalledConnections = 4;
     private const int SilentConnections = 10_000;
     private const int TransactionConnections = 2;
+    private const int SortedKeys = 100_000;
+    private const int SortingClients = 256;
+    private const int PutsPerTransaction = 100;
 
     // The server's limit on open calls per connection. A call stays open until the client has read the response.
     private const int MaxOpenCalls = 800;
@@ -49,21 +52,69 @@ internal static class AttackBenchmark
                 .Select(_ => TransactAsync(address, transactions / TransactionConnections, stop)));
             Report.Line($"sent {sent.Sum()} of {transactions} transactions in {clock.Elapsed.TotalSeconds:0} s");
         });
+        await FillAsync(address);
+        await MeasureAsync($"{SortingClients} clients that sort {SortedKeys} keys", s_duration, stop => SortAsync(address, stop));
 
         async Task MeasureAsync(string title, TimeSpan timeLimit, Func<CancellationToken, Task> attack)
         {
             var leader = await cluster.FindLeaderAsync();
             address = cluster.Endpoints[attacksFollower ? (leader + 1) % cluster.Endpoints.Length : leader];
+            var term = await GetTermAsync(address);
             using var stop = new CancellationTokenSource(timeLimit);
             var other = new OtherClient(address, cluster);
             await other.WorkAsync(attack(stop.Token));
-            var election = await cluster.FindLeaderAsync() == leader ? "same leader" : "new leader";
+            var elections = await GetTermAsync(cluster.Endpoints[await cluster.FindLeaderAsync()]) - term;
             Report.Line(
                 $"{title}: largest node {other.PeakBytes / 1e6:0} MB; {other.Puts.Count} puts, ",
                 $"p50 {Report.Median(other.Puts):0.0} ms, p99 {Report.Percentile(other.Puts, 0.99):0.0} ms; on a new connection ",
                 $"p50 {Report.Median(other.NewConnections):0.0} ms, p99 {Report.Percentile(other.NewConnections, 0.99):0.0} ms; ",
-                $"{other.Failures} failures; {election}");
+                $"{other.Failures} failures; {elections} elections");
         }
+    }
+
+    private static async Task<ulong> GetTermAsync(string address)
+    {
+        using var endpoint = new Endpoint(address);
+        return (await endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options), s_timeout)).RaftTerm;
+    }
+
+    private static async Task FillAsync(string address)
+    {
+        using var endpoint = new Endpoint(address);
+        foreach (var numbers in Enumerable.Range(0, SortedKeys).Chunk(PutsPerTransaction))
+        {
+            var txn = new TxnRequest();
+            txn.Success.Add(numbers.Select(number => new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"k{number}") } }));
+            await endpoint.CallAsync((node, options) => node.KV.TxnAsync(txn, options), s_timeout);
+        }
+    }
+
+    /// <summary>Requests the newest key repeatedly. Request and response are small, but the node must visit every key.</summary>
+    private static async Task SortAsync(string address, CancellationToken stop)
+    {
+        var range = new RangeRequest
+        {
+            Key = ByteString.CopyFromUtf8("k"),
+            RangeEnd = ByteString.CopyFromUtf8("l"),
+            SortTarget = RangeRequest.Types.SortTarget.Mod,
+            SortOrder = RangeRequest.Types.SortOrder.Descend,
+            Limit = 1,
+        };
+        using var endpoint = new Endpoint(address);
+        await Task.WhenAll(Enumerable.Range(0, SortingClients).Select(async _ =>
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                try
+                {
+                    await endpoint.CallAsync((node, options) => node.KV.RangeAsync(range, options), s_timeout);
+                }
+                catch (CallFailedException)
+                {
+                    // The attacker ignores failures.
+                }
+            }
+        }));
     }
 
     /// <summary>Requests a large value repeatedly without reading the responses. Reconnects if the node closes the connection.</summary>

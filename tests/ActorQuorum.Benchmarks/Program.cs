@@ -25,7 +25,7 @@ const string Usage = """
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency while other clients never read responses, open
-                           silent connections, or send TXNS transactions with large responses (default 1000000)
+                           silent connections, send TXNS transactions with large responses (default 1000000), or sort many keys
       all                  everything except compare, singleton and attack
     """;
 
