@@ -12,7 +12,7 @@ internal sealed class ClusterFiles
 {
     public const string DefaultDirectory = "data/cluster";
 
-    /// <summary>The user for whom <c>--tls</c> creates a client certificate.</summary>
+    /// <summary>The user name in the client certificate that <c>--tls</c> creates.</summary>
     public const string User = "root";
 
     private static readonly TimeSpan CertificateLifetime = TimeSpan.FromDays(365);

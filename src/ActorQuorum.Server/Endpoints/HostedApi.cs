@@ -73,7 +73,7 @@ internal sealed class HostedApi : IDisposable
         : throw new InvalidOperationException(
             "There is no node to serve: call builder.Services.AddActorQuorum(builder.Configuration) first.");
 
-    /// <summary>Handles a request under the prefix at which the host mapped the web page.</summary>
+    /// <summary>Handles a request whose path starts with the web page's route prefix.</summary>
     /// <param name="context">The request.</param>
     /// <param name="path">The path below the prefix. Null for the prefix itself.</param>
     public async Task HandleAsync(HttpContext context, string? path)
@@ -114,7 +114,8 @@ internal sealed class HostedApi : IDisposable
             context.Features.Set<IServiceProvidersFeature>(api);
             await api.HandleAsync(context);
 
-            // The host's middleware may block. Yield, so that it does not delay other responses in the same batch (AnswerBatches).
+            // Yield before returning to the host's middleware, which may block.
+            // Blocking this thread would delay the other responses in the same batch (see AnswerBatches).
             await Task.Yield();
         }
         finally
@@ -163,7 +164,7 @@ internal sealed class HostedApi : IDisposable
         {
             _log.LogInformation(
                 "{Node} reports the client address {Client}, but this program is listening on {Addresses}. "
-                + "If clients cannot connect, change one of them",
+                + "If clients cannot connect, make the client address match a listening address",
                 _options.Name, client, string.Join(", ", addresses));
         }
     }

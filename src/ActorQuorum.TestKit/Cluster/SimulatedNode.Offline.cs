@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>What the <c>reset</c> and <c>solo</c> commands do to the disk of a stopped node.</content>
+/// <content>Applies the <c>reset</c> and <c>solo</c> commands to the disk of a stopped node.</content>
 public sealed partial class SimulatedNode
 {
     private int _era;

@@ -25,7 +25,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
     public IReadOnlyList<long> Terms => _terms;
 
     /// <summary>
-    /// The number of log bytes that a sync mark on disk declares durable. Marks written before the last restart are ignored.
+    /// The number of flushed log bytes, according to the latest sync mark on disk. Only marks written since the last restart count.
     /// </summary>
     public long MarkedBytes { get; private set; }
 

@@ -15,7 +15,7 @@ namespace ActorQuorum.Actors;
 /// </content>
 internal sealed partial class NodeActor
 {
-    /// <summary>The reserved request id under which a check asks for a view of the state.</summary>
+    /// <summary>The request id reserved for consistency checks when they request a view of the state.</summary>
     private const long CheckViewId = long.MinValue;
 
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
@@ -153,7 +153,8 @@ internal sealed partial class NodeActor
         if (GetCorruptMembers().Contains(member) != isActive) _alarmChanges.Enqueue((isActive, AlarmType.Corrupt, member));
     }
 
-    /// <summary>The members with a CORRUPT alarm. <see cref="MemberId.None"/> means that the correct state is unknown.</summary>
+    /// <summary>Returns the members that have a CORRUPT alarm.</summary>
+    /// <remarks>The result includes <see cref="MemberId.None"/> if the members' states differ and no majority agrees.</remarks>
     private IEnumerable<MemberId> GetCorruptMembers() =>
         Alarms?.Invoke().Raised.Where(alarm => alarm.Type == AlarmType.Corrupt).Select(alarm => new MemberId(alarm.MemberId)) ?? [];
 

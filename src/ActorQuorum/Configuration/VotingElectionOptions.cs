@@ -10,7 +10,7 @@ public enum VotingMetric
     Port,
 }
 
-/// <summary>What a node in a constant election does when it cannot reach a majority.</summary>
+/// <summary>The action that a node in a constant election takes when it cannot reach a majority.</summary>
 public enum OnMinority
 {
     /// <summary>The node logs the reason and exits.</summary>
@@ -44,6 +44,6 @@ public sealed record VotingElectionOptions
     /// </summary>
     public TimeSpan Lost { get; init; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>What the node does when it cannot reach a majority (<c>election.constant.on-minority</c>).</summary>
+    /// <summary>The action to take when the node cannot reach a majority (<c>election.constant.on-minority</c>).</summary>
     public OnMinority OnMinority { get; init; } = OnMinority.Exit;
 }

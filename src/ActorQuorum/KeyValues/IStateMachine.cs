@@ -32,7 +32,7 @@ internal interface IStateMachine
         return null;
     }
 
-    /// <summary>The names of the processors that this build has, in ordinal order.</summary>
+    /// <summary>The names of the registered processors, sorted by ordinal comparison.</summary>
     ImmutableArray<string> Processors => [];
 
     long Revision { get; }

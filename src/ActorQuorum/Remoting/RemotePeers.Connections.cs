@@ -33,7 +33,7 @@ internal sealed partial class RemotePeers
     /// <summary>Logs why a message was refused, at most once per sender and reason in each warning period.</summary>
     public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
     {
-        // In the constant election, a restarted node has a new id, so messages addressed to its old id are expected.
+        // A constant-election node gets a new id when it restarts. Peers may still use the old id, so do not log WrongReceiver.
         if (refusal.Reason == RefusalKind.NoContact || (refusal.Reason == RefusalKind.WrongReceiver && _options.IsVoting)) return;
         var periods = refusal.Reason == RefusalKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 

@@ -36,7 +36,8 @@ internal static class MemberSyntax
         CustomParser = result =>
         {
             var word = result.Tokens[0].Value;
-            if (ToUrl(word) is null) result.AddError($"{name}: '{word}' is not host:port, such as 127.0.0.1:7104.");
+            if (ToUrl(word) is null)
+                result.AddError($"{name}: '{word}' is not a valid address. Use host:port, such as 127.0.0.1:7104.");
             return word;
         },
     };
@@ -62,7 +63,7 @@ internal static class MemberSyntax
         if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
             || addresses.Any(address => ToUrl(address) is null))
         {
-            result.AddError($"'{word}' is not NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
+            result.AddError($"'{word}' is not a valid member. Use NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
             return null;
         }
 

@@ -74,7 +74,7 @@ internal static class VoteCommand
 
     private static readonly Option<string> Minority = new("--on-minority")
     {
-        Description = "What to do without a majority: exit with code 4, or wait and rejoin when a majority is back.",
+        Description = "The action to take without a majority: exit with code 4, or wait and rejoin when a majority is back.",
         HelpName = "exit|wait", DefaultValueFactory = _ => "exit",
     };
 

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Voting.Members;
 
-/// <summary>What this node knows about another node. Times use this node's clock unless stated otherwise.</summary>
+/// <summary>The last known state of another node. Times use this node's clock unless stated otherwise.</summary>
 internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 {
     public static readonly TimeSpan Never = TimeSpan.FromDays(-36500);

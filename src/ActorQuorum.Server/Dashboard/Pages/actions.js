@@ -36,7 +36,7 @@ export function addMember(known) {
     element('label', null, 'Name', name),
     element('label', null, 'Address for the other members', peer),
     element('label', null, 'Address for clients', client),
-    element('p', {class: 'muted'}, 'After you have added it, start it on its machine. It can vote as soon as it has caught up:'),
+    element('p', {class: 'muted'}, 'The new member can vote once it has caught up. After adding it, run this on its machine:'),
     element('pre', null, `aq run -c FILE --join ${known}`),
   ], {
     label: 'Add',

@@ -18,7 +18,7 @@ internal sealed class StateMachineSafety(CommittedIsDurable committed) : Cluster
             {
                 Require(
                     index == _first.Count + 1,
-                    $"{node.Name} commits entry {index}, but the last entry committed before is {_first.Count}");
+                    $"{node.Name} commits entry {index}, but only entries up to {_first.Count} have been committed so far");
                 _first.Add(entry);
                 continue;
             }
@@ -34,6 +34,6 @@ internal sealed class StateMachineSafety(CommittedIsDurable committed) : Cluster
             $"{node.Name} has applied entry {core.AppliedIndex}, but its commit index is {core.CommitIndex}");
         Require(
             core.AppliedIndex <= node.DurableIndex,
-            $"{node.Name} has applied entry {core.AppliedIndex}, but its disk ends at {node.DurableIndex}");
+            $"{node.Name} has applied entry {core.AppliedIndex}, but its last durable entry is {node.DurableIndex}");
     }
 }

@@ -18,7 +18,7 @@ internal sealed class OneMasterPerEpoch : VotingInvariant
         {
             Require(
                 counter > latest.Counter || (counter == latest.Counter && latest.Master == now.Id),
-                $"{voter.Name} acts in {now.Acting}, but {latest.Master} has acted in {latest.Counter}");
+                $"{voter.Name} is master in epoch {now.Acting}, but {latest.Master} was already master in epoch {latest.Counter}");
         }
 
         _latest[formation] = (counter, now.Id);

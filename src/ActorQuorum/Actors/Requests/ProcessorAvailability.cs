@@ -139,7 +139,7 @@ internal sealed class ProcessorAvailability(
         return ask(member, state.Number);
     }
 
-    /// <summary>What the leader knows about a member's processors. Discarded when the connection is lost.</summary>
+    /// <summary>The leader's record of a member's processors. Discarded when the connection is lost.</summary>
     private sealed class ProcessorState(long number, TimeSpan heardAt, TimeSpan now)
     {
         private bool _hasAnswered;

@@ -2,7 +2,8 @@ using ActorQuorum.KeyValues.Leases;
 
 namespace ActorQuorum.KeyValues.Index;
 
-/// <summary>Finds, counts and scans keys of the index. Any thread can read a frozen root.</summary>
+/// <summary>The root of the key index, used to find, count and scan keys.</summary>
+/// <remarks>Once frozen, a root never changes, so any thread can read it.</remarks>
 /// <param name="Node">The root node.</param>
 /// <param name="Live">The number of live keys.</param>
 /// <param name="Leases">The leases and their keys.</param>
