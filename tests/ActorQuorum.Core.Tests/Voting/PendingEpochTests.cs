@@ -5,8 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting;
 
 /// <summary>
-/// A master stops counting a member that asks to join another formation. A node must not ask until its latest promise is durable,
-/// or two masters could count the node.
+/// A node must not ask to join another formation until the last epoch that it accepted is durable. Its master stops counting
+/// it as a member once it asks. If the node asked earlier, two masters could both count it towards a majority.
 /// </summary>
 [Trait("Row", "QC-14")]
 public sealed class PendingEpochTests

@@ -90,7 +90,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void A_read_uses_the_permissions_of_the_state_that_it_reads()
+    public void Revoking_a_permission_does_not_affect_reads_from_an_earlier_view()
     {
         var alice = _rig.Add("alice", (KeyAccess.Read, "a", ""));
         var before = _rig.Store.View;
@@ -101,7 +101,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void A_lease_needs_the_permissions_for_its_keys()
+    public void Using_a_lease_requires_permission_for_its_attached_keys()
     {
         var (alice, bob) = (_rig.Add("alice", (KeyAccess.ReadWrite, "a", "")), _rig.Add("bob", (KeyAccess.ReadWrite, "b", "")));
         Error(Lease(LeaseRequests.Grant(7, 60, default))).ShouldBe("3 etcdserver: user name is empty");
@@ -171,7 +171,7 @@ public sealed class AccessRulesTests
     [InlineData("0201FFFFFFFF0000000000000000")]
     [InlineData("0201010000000000000000000000")]
     [InlineData("0401")]
-    public void A_damaged_prefix_is_an_unknown_command(string command) =>
+    public void A_command_with_a_malformed_prefix_cannot_be_decoded(string command) =>
         Command.TryDecode(Convert.FromHexString(command), out _, out _, out _).ShouldBeFalse();
 
     private static string Error(CommandResult result) => result.IsSuccess ? "" : $"{result.Code} {result.Error}";

@@ -14,7 +14,7 @@ public sealed class StoreTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
-    public async Task Strings_and_bytes_are_put_read_and_deleted()
+    public async Task The_store_supports_string_and_binary_keys_and_values()
     {
         (await Store.GetAsync("a").InTime()).ShouldBeNull();
         (await Store.PutAsync("a", "1").InTime()).ShouldBe(2);

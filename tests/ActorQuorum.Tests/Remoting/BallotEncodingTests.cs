@@ -74,7 +74,7 @@ public class BallotEncodingTests
     }
 
     [Fact]
-    public void The_largest_roster_fits_a_frame_of_the_constant_election()
+    public void The_largest_possible_member_list_fits_in_one_frame()
     {
         var members = Enumerable.Range(1, 1000).Select(i => new RosterEntry(
             new VotingMember(

@@ -22,7 +22,7 @@ internal static class Keys
         from low in Gen.Choose(0, 31)
         select new[] { (byte)high, (byte)low };
 
-    /// <summary>The end of a range: a single key, a prefix, all keys or any other end.</summary>
+    /// <summary>Generates a range end: empty (a single key), a zero byte (no upper bound) or an ordinary key.</summary>
     public static Gen<byte[]> RangeEnd { get; } =
         Gen.OneOf(Gen.Constant(Array.Empty<byte>()), Gen.Constant(new byte[] { 0 }), Few);
 

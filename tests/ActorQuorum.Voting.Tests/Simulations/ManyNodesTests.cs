@@ -8,7 +8,7 @@ public sealed class ManyNodesTests
     private const int BeatsPerSecond = 5;
 
     [Fact]
-    public void A_hundred_nodes_have_one_master_and_each_sends_one_message_per_peer_and_heartbeat()
+    public void With_100_nodes_each_node_sends_every_peer_one_message_per_heartbeat()
     {
         var cluster = StartCluster(100);
         var rate = MeasureRatePerNode(cluster, 1);

@@ -157,7 +157,7 @@ public sealed class SnapshotSendingTests
         node.Sync();
         node.Receive(node.Peer(2).Acknowledges(1, 8));
         Beat(node, CoreCluster.Timeout * 9);
-        node.Core.Followers.Select(follower => follower.Id).ShouldContain(CoreCluster.Id(3), "it has yet to learn that it was detached");
+        node.Core.Followers.Select(follower => follower.Id).ShouldContain(CoreCluster.Id(3), "it does not know yet that it was removed");
         node.Cluster.Now += CoreCluster.Timeout;
         node.Receive(node.Peer(3).Refuses(1, 6, 1, 1));
         node.Core.Followers.Select(follower => follower.Id).ShouldNotContain(CoreCluster.Id(3));
