@@ -15,11 +15,12 @@ internal sealed class ActorRig
     private readonly Simulation _simulation = new(seed: 1);
     private readonly SimulatedProcess _process;
 
-    public ActorRig()
+    public ActorRig(TimeProvider? clock = null)
     {
         _process = new(_simulation, node: 1, new(_simulation));
         Environment = new(
-            _process.System, _process.Clock, _process.Lifetime, name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
+            _process.System, clock ?? _process.Clock, _process.Lifetime,
+            name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
         Context = new(Environment, () => DiskSpace.Enough)
         {
             Node = StartRecorder("node", Node), Election = StartRecorder("election", Election), Storage = StartRecorder("storage", Storage),

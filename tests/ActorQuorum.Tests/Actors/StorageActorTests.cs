@@ -16,12 +16,17 @@ namespace ActorQuorum.Tests.Actors;
 
 public sealed class StorageActorTests
 {
-    private readonly ActorRig _rig = new();
+    private readonly BusyClock _clock = new();
+    private readonly ActorRig _rig;
     private readonly NodeTally _tally = new();
 
-    public StorageActorTests() => _rig.Context.Storage = _rig.Environment.Start("storage", () => new StorageActor(
-        new MemoryLog(), new KeyValueStore(), _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
-        new(new(), SnapshotMetadata.None, IsPersistent: false), turnLimit: 100));
+    public StorageActorTests()
+    {
+        _rig = new(_clock);
+        _rig.Context.Storage = _rig.Environment.Start("storage", () => new StorageActor(
+            new MemoryLog(), new KeyValueStore(), _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
+            new(new(), SnapshotMetadata.None, IsPersistent: false), turnLimit: 100));
+    }
 
     /// <summary>
     /// A new leader's first entry often replaces the last command of the former leader. The caller of that command needs an answer.
@@ -49,6 +54,18 @@ public sealed class StorageActorTests
         _tally.Applied.ShouldBe(100);
         backlogs.Sum().ShouldBe(100, "each answer is sent before the next part is applied");
         backlogs.Max().ShouldBeLessThanOrEqualTo(5, "4 MiB and one small entry");
+    }
+
+    /// <summary>A small transaction can sort many keys. A series of them must not delay heartbeats.</summary>
+    [Fact]
+    public void Other_messages_are_processed_after_each_slow_command()
+    {
+        var pauses = new List<long>();
+        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, []) { Pauses = pauses });
+        _clock.Step = TimeSpan.FromMilliseconds(20);
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), Put(2), Put(3)], new HashSet<long>()));
+        pauses.ShouldBe([1, 2]);
+        _tally.Applied.ShouldBe(3);
     }
 
     /// <summary>Revoking a lease can delete hundreds of thousands of keys. The leader must keep sending heartbeats meanwhile.</summary>
@@ -137,5 +154,17 @@ public sealed class StorageActorTests
             backlogs.Add(tally.Applied - _sent);
             _sent += commands.Length;
         }
+    }
+
+    /// <summary>A clock that advances by one step each time it is read.</summary>
+    private sealed class BusyClock : TimeProvider
+    {
+        private long _ticks;
+
+        public TimeSpan Step { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _ticks += Step.Ticks;
     }
 }

@@ -12,7 +12,6 @@ namespace ActorQuorum.Actors.Storage;
 /// </content>
 internal sealed partial class StorageActor
 {
-    private const int EntriesPerClockRead = 16;
     private const long AnswerBytesPerSlice = 4 << 20;
     private static readonly TimeSpan SliceTime = TimeSpan.FromMilliseconds(2);
 
@@ -94,7 +93,6 @@ internal sealed partial class StorageActor
         // Sent through the NodeActor, so that it handles the answers of this slice before the next slice starts.
         if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
 
-        bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice
-            || (applied % EntriesPerClockRead == EntriesPerClockRead - 1 && context.Now - startedAt >= SliceTime);
+        bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice || (applied > 0 && context.Now - startedAt >= SliceTime);
     }
 }
