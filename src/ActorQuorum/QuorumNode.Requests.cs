@@ -8,7 +8,8 @@ namespace ActorQuorum;
 /// <content>Commands and queries, with individual or batched completion.</content>
 public sealed partial class QuorumNode : IBatchedNode
 {
-    private readonly AnswerBatches _batches = new();
+    private readonly AnswerBatches _shortRequests = AnswerBatches.ForShortRequests();
+    private readonly AnswerBatches _longQueries = AnswerBatches.ForLongQueries();
 
     /// <inheritdoc/>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
@@ -20,11 +21,11 @@ public sealed partial class QuorumNode : IBatchedNode
         QueryAsync(query, consistency, null, cancellationToken);
 
     Task<CommandResult> IBatchedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        ProposeAsync(command, _batches, cancellationToken);
+        ProposeAsync(command, _shortRequests, cancellationToken);
 
     Task<CommandResult> IBatchedNode.QueryInBatchAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        QueryAsync(query, consistency, _batches, cancellationToken);
+        ReadOnlyMemory<byte> query, Consistency consistency, bool isShort, CancellationToken cancellationToken) =>
+        QueryAsync(query, consistency, isShort ? _shortRequests : _longQueries, cancellationToken);
 
     private async Task<CommandResult> ProposeAsync(
         ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)

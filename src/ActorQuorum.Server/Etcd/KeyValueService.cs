@@ -65,10 +65,9 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         if (isSerializable) access.CheckUser(caller);
         var query = Command.AddPrefix(request, kind, caller);
 
-        // Only short queries are batched, because a long one would delay the rest of its batch.
-        var result = await (isShort && GetBatchedNode(context) is { } batched
-            ? batched.QueryInBatchAsync(query, consistency, context.CancellationToken)
-            : node.QueryAsync(query, consistency, context.CancellationToken));
+        // A JSON call counts as long, because converting its response would delay the rest of the batch.
+        var result = await node.QueryInBatchAsync(
+            query, consistency, isShort && context is not GatewayCallContext, context.CancellationToken);
         return CreateAnswer(result, context, Refusal.NoMemory);
     }
 
