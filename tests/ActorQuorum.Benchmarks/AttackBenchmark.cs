@@ -18,7 +18,8 @@ internal static class AttackBenchmark
     private const int SilentConnections = 10_000;
     private const int TransactionConnections = 2;
     private const int SortedKeys = 100_000;
-    private const int SortingClients = 256;
+    private const int SortingReaders = 256;
+    private const int SortingWriters = 32;
     private const int PutsPerTransaction = 100;
 
     // The server's limit on open calls per connection. A call stays open until the client has read the response.
@@ -53,7 +54,10 @@ internal static class AttackBenchmark
             Report.Line($"sent {sent.Sum()} of {transactions} transactions in {clock.Elapsed.TotalSeconds:0} s");
         });
         await FillAsync(address);
-        await MeasureAsync($"{SortingClients} clients that sort {SortedKeys} keys", s_duration, stop => SortAsync(address, stop));
+        await MeasureAsync(
+            $"{SortingReaders} readers that sort {SortedKeys} keys", s_duration, stop => SortAsync(address, writes: false, stop));
+        await MeasureAsync(
+            $"{SortingWriters} writers that sort {SortedKeys} keys", s_duration, stop => SortAsync(address, writes: true, stop));
 
         async Task MeasureAsync(string title, TimeSpan timeLimit, Func<CancellationToken, Task> attack)
         {
@@ -90,7 +94,7 @@ internal static class AttackBenchmark
     }
 
     /// <summary>Requests the newest key repeatedly. Request and response are small, but the node must visit every key.</summary>
-    private static async Task SortAsync(string address, CancellationToken stop)
+    private static async Task SortAsync(string address, bool writes, CancellationToken stop)
     {
         var range = new RangeRequest
         {
@@ -100,14 +104,16 @@ internal static class AttackBenchmark
             SortOrder = RangeRequest.Types.SortOrder.Descend,
             Limit = 1,
         };
+        var txn = new TxnRequest { Success = { new RequestOp { RequestRange = range } } };
+        if (writes) txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8("small") } });
         using var endpoint = new Endpoint(address);
-        await Task.WhenAll(Enumerable.Range(0, SortingClients).Select(async _ =>
+        await Task.WhenAll(Enumerable.Range(0, writes ? SortingWriters : SortingReaders).Select(async _ =>
         {
             while (!stop.IsCancellationRequested)
             {
                 try
                 {
-                    await endpoint.CallAsync((node, options) => node.KV.RangeAsync(range, options), s_timeout);
+                    await endpoint.CallAsync((node, options) => node.KV.TxnAsync(txn, options), s_timeout);
                 }
                 catch (CallFailedException)
                 {

@@ -6,10 +6,11 @@ namespace ActorQuorum.Hosting;
 /// <summary>
 /// Runs actors one at a time, in the order in which they became ready. It borrows a thread from the pool while there is work.
 /// </summary>
-internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
+internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : IThreadPoolWorkItem
 {
-    // The maximum number of work items in one pass. This limits how long AfterPass actions wait under constant load.
+    // Messages to peers are sent after a pass. These two limits keep constant load and slow actors from delaying heartbeats.
     private const int RunsPerPass = 64;
+    private static readonly TimeSpan s_timePerPass = TimeSpan.FromMilliseconds(10);
 
     [ThreadStatic]
     private static EventLoop? s_current;
@@ -31,7 +32,7 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// Runs an action at the end of the current pass, when the queue is empty or the run limit is reached. Call only from the loop.
+    /// Runs an action at the end of the current pass, when the queue is empty or a limit is reached. Call only from the loop.
     /// </summary>
     public void AfterPass(Action action) => _afterPass.Add(action);
 
@@ -54,14 +55,15 @@ internal sealed class EventLoop(Action<Exception> onError) : IThreadPoolWorkItem
         if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    /// <summary>Runs queued work up to the limit. Returns false if there was none.</summary>
+    /// <summary>Runs queued work up to the limits. Returns false if there was none.</summary>
     private bool RunPass()
     {
-        var runs = 0;
+        var (runs, startedAt) = (0, time.GetTimestamp());
         while (runs < RunsPerPass && _ready.TryDequeue(out var work))
         {
             runs++;
             RunGuarded(work);
+            if (time.GetElapsedTime(startedAt) >= s_timePerPass) break;
         }
 
         if (_afterPass.Count == 0) return runs > 0;

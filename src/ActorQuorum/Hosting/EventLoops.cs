@@ -15,7 +15,7 @@ internal sealed class EventLoops(Action<Exception> onError) : Setup
 
     /// <summary>Returns the named loop, creating it on first use.</summary>
     public EventLoop Get(string name) =>
-        _loops.GetOrAdd(name, static (key, onError) => new Lazy<EventLoop>(() => new EventLoop(onError)), onError).Value;
+        _loops.GetOrAdd(name, static (key, onError) => new Lazy<EventLoop>(() => new(TimeProvider.System, onError)), onError).Value;
 }
 
 /// <summary>Runs a dispatcher on the loop specified by its <c>event-loop</c> setting. Dispatchers can share a loop.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Hosting;
+using ActorQuorum.Tests.Common;
 using Akka.Dispatch;
 
 namespace ActorQuorum.Tests.Hosting;
@@ -7,9 +8,10 @@ namespace ActorQuorum.Tests.Hosting;
 public sealed class EventLoopTests
 {
     private readonly ConcurrentQueue<Exception> _errors = new();
+    private readonly ManualTime _time = new();
     private readonly EventLoop _loop;
 
-    public EventLoopTests() => _loop = new EventLoop(_errors.Enqueue);
+    public EventLoopTests() => _loop = new EventLoop(_time, _errors.Enqueue);
 
     [Fact]
     public async Task Work_from_all_threads_runs_in_order()
@@ -53,6 +55,20 @@ public sealed class EventLoopTests
         await done.Task.InTime();
         await RunAsync(() => { });
         seen.ShouldBe(["ready", "after"]);
+    }
+
+    [Fact]
+    public async Task Slow_work_ends_the_pass_so_that_heartbeats_are_sent()
+    {
+        var seen = new List<string>();
+        await RunAsync(() =>
+        {
+            _loop.AfterPass(() => seen.Add("after"));
+            _loop.Execute(new ActionRunnable(() => seen.Add("ready")));
+            _time.Advance(TimeSpan.FromMilliseconds(20));
+        });
+        await RunAsync(() => { });
+        seen.ShouldBe(["after", "ready"]);
     }
 
     private Task RunAsync(Action work)
