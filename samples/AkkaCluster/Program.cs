@@ -7,14 +7,21 @@ using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
 using Akka.Hosting;
+using Akka.Logger.Serilog;
 using Akka.Remote.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Serilog;
 
 var builder = Host.CreateApplicationBuilder(args);
 builder.Configuration.AddHoconFile(builder.Configuration["cluster"] ?? "config/cluster.conf");
 builder.Services.AddActorQuorum(builder.Configuration);
+
+// The node and the program's own actor system write to the same Serilog log.
+Log.Logger = new LoggerConfiguration().WriteTo.Console().CreateLogger();
+builder.Logging.ClearProviders().AddSerilog();
 
 // The ports of Akka.Cluster: 8111 for n1, and so on.
 var ports = builder.Configuration.GetValue("akka-ports", 8110);
@@ -22,7 +29,8 @@ var name = builder.Configuration["actorquorum:node:name"]!;
 builder.Services.AddAkka("shop", akka =>
 {
     var lease = new QuorumLeaseOptions();
-    akka.AddHocon("akka { loglevel = ERROR, cluster.split-brain-resolver.stable-after = 5s }", HoconAddMode.Prepend)
+    akka.AddHocon("akka.cluster.split-brain-resolver.stable-after = 5s", HoconAddMode.Prepend)
+        .ConfigureLoggers(loggers => loggers.ClearLoggers().AddSerilogLogging().LogLevel = Akka.Event.LogLevel.ErrorLevel)
         .WithQuorum()
         .WithQuorumLease(lease)
         .WithRemoting("127.0.0.1", ports + int.Parse(name[1..]))
