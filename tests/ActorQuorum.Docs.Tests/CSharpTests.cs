@@ -1,6 +1,4 @@
 using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
-using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.Docs.Tests;
 
@@ -9,25 +7,6 @@ namespace ActorQuorum.Docs.Tests;
 [Trait("Issue", "18.6")]
 public sealed class CSharpTests
 {
-    /// <summary>The implicit usings of a new console project.</summary>
-    private const string ImplicitUsings = """
-        global using System; global using System.IO; global using System.Linq; global using System.Collections.Generic;
-        global using System.Threading; global using System.Threading.Tasks;
-        """;
-
-    /// <summary>The additional implicit usings of a new web project.</summary>
-    private const string WebUsings = """
-        global using Microsoft.AspNetCore.Builder; global using Microsoft.AspNetCore.Hosting; global using Microsoft.AspNetCore.Http;
-        global using Microsoft.Extensions.Configuration; global using Microsoft.Extensions.DependencyInjection;
-        global using Microsoft.Extensions.Hosting; global using Microsoft.Extensions.Logging;
-        """;
-
-    private static readonly MetadataReference[] s_references =
-    [
-        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(path => MetadataReference.CreateFromFile(path)),
-    ];
-
     public static TheoryData<string> Places => [.. CodeBlock.In("csharp").Select(block => block.Place)];
 
     [Theory]
@@ -35,13 +14,7 @@ public sealed class CSharpTests
     public void A_snippet_compiles(string place)
     {
         var code = CodeBlock.In("csharp").Single(block => block.Place == place).Text;
-        var usings = code.Contains("WebApplication.", StringComparison.Ordinal) ? ImplicitUsings + WebUsings : ImplicitUsings;
-        var program = CSharpSyntaxTree.ParseText(code);
-        var isProgram = program.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any();
-        var options = new CSharpCompilationOptions(
-            isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary,
-            nullableContextOptions: NullableContextOptions.Enable);
-        CSharpCompilation.Create("Snippet", [CSharpSyntaxTree.ParseText(usings), program], s_references, options).GetDiagnostics()
+        Snippet.Compile(code).GetDiagnostics()
             .Where(problem => problem.Severity == DiagnosticSeverity.Error).Select(problem => problem.ToString()).ShouldBeEmpty(place);
     }
 }

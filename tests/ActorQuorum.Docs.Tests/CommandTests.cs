@@ -14,13 +14,9 @@ public sealed partial class CommandTests
     [MemberData(nameof(Page.Names), MemberType = typeof(Page))]
     public void The_parser_accepts_every_command(string name)
     {
-        foreach (var block in new Page(name).Blocks.Where(block => block.Language is "sh" or "console"))
+        foreach (var block in new Page(name).Blocks)
         {
-            // In a console block, lines without a prompt are output.
-            var lines = block.Language == "sh"
-                ? block.Lines
-                : block.Lines.Where(line => line.StartsWith("$ ", StringComparison.Ordinal)).Select(line => line[2..]);
-            foreach (var command in lines.SelectMany(ShellLine.Commands))
+            foreach (var command in block.Commands.SelectMany(ShellLine.Commands))
             {
                 var place = $"{block.Place}: {string.Join(' ', command)}";
                 if (GetAqArguments(command) is { } arguments) FindParseError(arguments).ShouldBeNull(place);

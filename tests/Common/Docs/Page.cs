@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace ActorQuorum.Docs.Tests;
+namespace ActorQuorum.Tests.Common;
 
 /// <summary>A Markdown page, identified by its path relative to the repository root.</summary>
 internal sealed partial record Page(string Name)
@@ -83,6 +83,14 @@ internal sealed partial record Page(string Name)
 internal sealed record CodeBlock(string Place, string Language, int Indent, List<string> Lines)
 {
     public string Text => string.Join('\n', Lines) + "\n";
+
+    /// <summary>The shell lines. In a console block, lines without a prompt are output.</summary>
+    public IEnumerable<string> Commands => Language switch
+    {
+        "sh" => Lines.Where(line => line.Length > 0),
+        "console" => Lines.Where(line => line.StartsWith("$ ", StringComparison.Ordinal)).Select(line => line[2..]),
+        _ => [],
+    };
 
     public static IEnumerable<CodeBlock> In(params string[] languages) =>
         Page.All.SelectMany(page => page.Blocks).Where(block => languages.Contains(block.Language));

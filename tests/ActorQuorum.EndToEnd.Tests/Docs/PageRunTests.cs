@@ -1,0 +1,63 @@
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Tests.Common;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.EndToEnd.Tests.Docs;
+
+/// <summary>Runs the commands and C# programs of each page in order. <c>pages.sh</c> has the setup and the exceptions.</summary>
+[Trait("Issue", "18.6")]
+public sealed class PageRunTests(ITestOutputHelper output)
+{
+    /// <summary>A private network lets a page use its own addresses and ports. All of its processes end with the script.</summary>
+    private static readonly string[] s_isolation = ["--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"];
+
+    private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
+
+    public static TheoryData<string> Pages =>
+        [.. Page.All.Where(page => page.Blocks.Any(block => block.Language == "csharp" || block.Commands.Any())).Select(page => page.Name)];
+
+    [SkippableTheory]
+    [MemberData(nameof(Pages))]
+    public async Task The_commands_and_programs_of_a_page_work(string name)
+    {
+        foreach (var tool in s_tools) Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
+        var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
+        Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
+        using var folder = new ScratchFolder();
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(new Page(name), folder));
+        var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
+
+        var run = await CliProcess.RunAsync(
+            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]));
+
+        run.ExitCode.ShouldBe(0, run.ToString());
+        output.WriteLine(run.Output);
+    }
+
+    /// <summary>Saves each block to a file such as <c>hocon-1</c>, and returns a shell line for each command and program.</summary>
+    private static List<string> ExtractSteps(Page page, ScratchFolder folder)
+    {
+        List<string> steps = [];
+        Dictionary<string, int> counts = [];
+        foreach (var block in page.Blocks)
+        {
+            counts[block.Language] = counts.GetValueOrDefault(block.Language) + 1;
+            var name = $"{block.Language}-{counts[block.Language]}";
+            var file = folder.Write(name, block.Text);
+            if (block.Language == "csharp" && Snippet.Compile(block.Text) is { Options.OutputKind: OutputKind.ConsoleApplication } program)
+            {
+                program.WithAssemblyName(name).Emit($"{file}.dll").Success.ShouldBeTrue($"{block.Place} does not compile");
+                File.Copy(Path.ChangeExtension(CliProcess.Library, "runtimeconfig.json"), $"{file}.runtimeconfig.json");
+                steps.Add($"dotnet {name}.dll");
+            }
+            else if (!block.Text.StartsWith("#!", StringComparison.Ordinal))
+            {
+                steps.AddRange(block.Commands);
+            }
+        }
+
+        return steps;
+    }
+}

@@ -1,0 +1,162 @@
+# The setup that each page describes in its text, and the steps that need special handling. run-page.sh defines the functions.
+# Every other step, on every page, runs as written and must succeed. csharp-2 is the second C# block of the page.
+
+write_n4_conf() {
+  echo 'actorquorum { node.name = n4, cluster { id = local, members.n4 { peer = "127.0.0.1:7104", client = "127.0.0.1:2394" } } }' >n4.conf
+}
+add_printed_tls_settings() { sed -n '/{$/,/^}/p' step.log >>cluster.conf; }
+can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 1; }
+has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
+
+case $page in
+  README.md)
+    stub sleep
+    start 'aq cluster' cluster '→ Leader'
+    for name in n1 n2 n3; do await cluster "$name serving clients"; done
+    run 'aq cluster kill'
+    run 'aq get' hello
+    run csharp-1 'hello, from the Leader' ;;
+  CONTRIBUTING.md)
+    skip '--seeds' 'it takes minutes' ;;
+  docs/guides/back-up-and-restore.md)
+    sed -i '/n[13] {/d' cluster.conf
+    nodes n2
+    before 'snapshot restore'
+    stop n2
+    cp config/cluster.conf .
+    start 'aq run' n1 '→ Leader' ;;
+  docs/guides/change-the-members.md)
+    cp hocon-1 n4.conf
+    one_node
+    start 'aq run' n4 follows
+    eventually has_no_learner
+    run 'member remove'
+    aq member add n4=127.0.0.1:7104 --learner ;;
+  docs/guides/elect-a-master.md)
+    stub take-address.sh drop-address.sh
+    start 'aq vote -m' first 'is running'
+    stop first
+    start '-n A' A 'is running'
+    start '-n B' B 'using port 8081'
+    start '-n C' C 'as new master'
+    stop C
+    start '-n C' C 'using port 8082'
+    stop A B C
+    start '-n db1' db1 'is running' ;;
+  docs/guides/embed-a-node.md)
+    start csharp-4 app 'Application started'
+    stop app
+    start csharp-5 app 'Application started'
+    stop app
+    replace 'dotnet run' 'dotnet csharp-5.dll'
+    start '--urls' app 'listening on: http://127.0.0.1:5000'
+    stop app
+    rm -r data
+    cp json-1 appsettings.json
+    start csharp-6 app 'Application started'
+    eventually curl 127.0.0.1:5000/leader
+    run /ready Healthy
+    run /v3/kv/range aGVsbG8=
+    start csharp-7 akka Leader ;;
+  docs/guides/monitor-a-cluster.md | docs/guides/use-a-lock.md | docs/reference/etcd-api.md)
+    one_node ;;
+  docs/guides/protect-an-akka-cluster.md)
+    skip csharp-1 'SampleTests runs the same code on three nodes'
+    start csharp-2 app 'cart-7 has a book'
+    stop app
+    one_node
+    run csharp-3 'writes the report' ;;
+  docs/guides/replace-a-lost-member.md)
+    write_n4_conf
+    nodes n1 n2 n3
+    run 'aq status' leader
+    stop n3
+    rm -r data/n3
+    start n3.conf n3 follows
+    eventually aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
+    start n4.conf n4 follows
+    stop n3 n4
+    rm -r data/n4
+    eventually aq member remove n4
+    start n4.conf n4 follows
+    stop n1 n2 n4
+    confirm 'aq recover'
+    start 'aq recover' n1 'serving clients'
+    eventually can_write
+    confirm 'aq reset'
+    start 'aq run -c n2.conf' n2 'follows n1' ;;
+  docs/guides/run-a-job-on-one-node.md)
+    start csharp-1 app 'a report of term' ;;
+  docs/guides/run-a-script-on-the-leader.md)
+    stub arping
+    install sh-1 vip.sh
+    start 'aq vote' vote 'as new master'
+    eventually sh -c 'ip address | grep 10.0.0.100' ;;
+  docs/guides/secure-a-cluster.md)
+    run 'aq certs'
+    add_printed_tls_settings
+    one_node
+    before 'user add root'
+    run 'user add root' <<<secret
+    fails 'aq put color' 'permission denied' ;;
+  docs/guides/start-a-cluster.md)
+    cp hocon-1 cluster.conf
+    run 'aq certs'
+    add_printed_tls_settings
+    for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done
+    start 'aq run' n1 'serving clients'
+    ready n1 n2 n3 ;;
+  docs/guides/store-and-watch-data.md)
+    one_node
+    run csharp-1 hello
+    start csharp-3 watch 'jobs/1 = new' ;;
+  docs/proof.md)
+    skip Fuzz.Tests 'it needs a release build and takes minutes' ;;
+  docs/reference/command-line.md)
+    stub backup.sh
+    start 'aq cluster' cluster '→ Leader'
+    for name in n1 n2 n3; do await cluster "$name serving clients"; done
+    run 'aq cluster kill'
+    replace cluster/n2.conf cluster/n3.conf
+    start 'aq run' n3 follows
+    eventually can_write
+    sed -n '/^\$ cat transfer.txt/,/^\$ aq/{/^\$/!p}' console-* >transfer.txt
+    before 'aq watch'
+    replace 'aq watch' 'aq watch --rev 1'
+    etcdctl --endpoints 127.0.0.1:2391 put user/1 Ann
+    start 'aq watch' watch 'user/1 = Ann'
+    run 'lease grant'
+    replace 32695410dcc0ca06 "$(cut -d ' ' -f 2 step.log)"
+    start keep-alive lease keepalived
+    start 'aq elect' elect host7:9000
+    skip 'aq solo' 'it would break up the cluster, and SoloTests covers it'
+    run 'aq certs -c'
+    rm -r certs
+    skip 'aq bench' 'it would slow down other tests, and BenchTests covers it' ;;
+  docs/reference/configuration.md)
+    echo 'actorquorum.election.protocol = constant' >>cluster.conf
+    touch app.conf ;;
+  docs/reference/key-value-store.md)
+    skip 'aq compact' 'it needs 1,000 revisions' ;;
+  docs/reference/security.md)
+    one_node
+    echo 'resolve quorum.example:2391:127.0.0.1' >>.curlrc
+    fails curl 'does not know the host name' ;;
+  docs/reference/users.md)
+    one_node
+    for words in 'user add '{root:secret,alice:apple} 'user grant-role '{root,alice}' root' 'auth enable'; do
+      etcdctl --endpoints 127.0.0.1:2391 $words
+    done
+    run authenticate
+    replace 'mU3v…' "$(grep -oP '"token": *"\K[^"]+' step.log)" ;;
+  docs/reference/web-page.md)
+    one_node
+    replace csharp-1.dll 'csharp-1.dll --actorquorum:{node:name=a,cluster:id=a,cluster:members:a:{peer=127.0.0.1:1,client=127.0.0.1:2}}'
+    start csharp-1 app 'Application started'
+    start curl overview '"n1"' ;;
+  docs/simulator.md)
+    skip 1..1000 'it takes minutes'
+    stub xdg-open
+    start --view view 127.0.0.1:7100
+    skip 1..1000 'it takes minutes' ;;
+esac

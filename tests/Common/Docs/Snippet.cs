@@ -1,0 +1,39 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace ActorQuorum.Tests.Common;
+
+internal static class Snippet
+{
+    /// <summary>The implicit usings of a new console project.</summary>
+    private const string ImplicitUsings = """
+        global using System; global using System.IO; global using System.Linq; global using System.Collections.Generic;
+        global using System.Threading; global using System.Threading.Tasks;
+        """;
+
+    /// <summary>The additional implicit usings of a new web project.</summary>
+    private const string WebUsings = """
+        global using Microsoft.AspNetCore.Builder; global using Microsoft.AspNetCore.Hosting; global using Microsoft.AspNetCore.Http;
+        global using Microsoft.Extensions.Configuration; global using Microsoft.Extensions.DependencyInjection;
+        global using Microsoft.Extensions.Hosting; global using Microsoft.Extensions.Logging;
+        """;
+
+    private static readonly MetadataReference[] s_references =
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Select(path => MetadataReference.CreateFromFile(path)),
+    ];
+
+    /// <summary>Compiles a C# snippet as a program if it has top-level statements, and otherwise as a library.</summary>
+    public static CSharpCompilation Compile(string code)
+    {
+        var usings = code.Contains("WebApplication.", StringComparison.Ordinal) ? ImplicitUsings + WebUsings : ImplicitUsings;
+        var program = CSharpSyntaxTree.ParseText(code);
+        var isProgram = program.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any();
+        var options = new CSharpCompilationOptions(
+            isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary,
+            nullableContextOptions: NullableContextOptions.Enable);
+        return CSharpCompilation.Create("Snippet", [CSharpSyntaxTree.ParseText(usings), program], s_references, options);
+    }
+}
