@@ -1,8 +1,8 @@
 #!/usr/bin/env pwsh
-# Each target runs one dotnet command. Usage: ./build.ps1 [restore|build|test|pack|run] [arguments of run]
+# Usage: ./build.ps1 [restore|build|test|test-slow|pack|run] [arguments of run]
 [CmdletBinding()]
 param(
-    [ValidateSet('restore', 'build', 'test', 'pack', 'run')]
+    [ValidateSet('restore', 'build', 'test', 'test-slow', 'pack', 'run')]
     [string] $Target = 'build',
     [Parameter(ValueFromRemainingArguments)]
     [string[]] $Arguments = @('cluster')
@@ -15,6 +15,14 @@ switch ($Target) {
     'restore' { dotnet restore ActorQuorum.sln }
     'build'   { dotnet build ActorQuorum.sln -c Release }
     'test'    { dotnet test ActorQuorum.sln }
+    'test-slow' {
+        $status = 0
+        foreach ($project in 'EndToEnd', 'Mutants', 'Browser') {
+            dotnet test "tests/ActorQuorum.${project}.Tests"
+            if ($LASTEXITCODE -ne 0) { $status = 1 }
+        }
+        exit $status
+    }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'run'     { dotnet run -c Release --project src/ActorQuorum.Cli -- @Arguments }
 }
