@@ -5,6 +5,7 @@ using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum;
 

@@ -6,6 +6,7 @@ using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Remoting;
+using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants;

@@ -1,3 +1,5 @@
+using ActorQuorum.Runtime;
+
 namespace ActorQuorum.Configuration;
 
 /// <summary>The information that a node needs to join an existing cluster to which it has already been added.</summary>

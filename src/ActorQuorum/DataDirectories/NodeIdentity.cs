@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Files;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Log;
+using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.DataDirectories;

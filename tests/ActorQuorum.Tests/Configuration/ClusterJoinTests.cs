@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Configuration;
 

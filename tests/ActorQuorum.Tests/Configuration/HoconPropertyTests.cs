@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Configuration.Reading;
 using FsCheck;
 using FsCheck.Fluent;
 

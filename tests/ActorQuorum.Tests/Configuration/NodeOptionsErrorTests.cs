@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Tests.Hosting;
 
 namespace ActorQuorum.Tests.Configuration;

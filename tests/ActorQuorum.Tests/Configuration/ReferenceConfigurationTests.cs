@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Tests.Configuration;
 

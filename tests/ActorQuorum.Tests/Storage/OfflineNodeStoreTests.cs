@@ -5,6 +5,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Processors;
+using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
 

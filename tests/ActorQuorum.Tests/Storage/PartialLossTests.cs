@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
+using ActorQuorum.Runtime;
 using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Storage;

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using ActorQuorum.Configuration;
 
-namespace ActorQuorum.Configuration;
+namespace ActorQuorum.Runtime;
 
 /// <summary>The ids of a cluster and its founding members. They are hashes of the names, so every node computes the same ids.</summary>
 internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOnlyList<MemberInfo> Members)

@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration.Hocon;
 
-namespace ActorQuorum.Configuration;
+namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>The built-in <c>reference.conf</c>, with all keys and their defaults.</summary>
 internal static class ReferenceConfiguration
