@@ -8,19 +8,21 @@ namespace ActorQuorum.EndToEnd.Tests.Docs;
 
 /// <summary>Runs the commands and C# programs of each page in order. <c>pages.sh</c> has the setup and the exceptions.</summary>
 [Trait("Issue", "18.6")]
-public sealed class PageRunTests(ITestOutputHelper output)
+public abstract class PageRunTests(ITestOutputHelper output)
 {
     /// <summary>A private network lets a page use its own addresses and ports. All of its processes end with the script.</summary>
     private static readonly string[] s_isolation = ["--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"];
 
     private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
 
-    public static TheoryData<string> Pages =>
-        [.. Page.All.Where(page => page.Blocks.Any(block => block.Language == "csharp" || block.Commands.Any())).Select(page => page.Name)];
+    /// <summary>Splits the pages into two parts that take about the same time, because only classes run in parallel.</summary>
+    public static TheoryData<string> GetPages(bool isFirstPart) =>
+    [
+        .. Page.All.Where(page => page.Blocks.Any(block => block.Language == "csharp" || block.Commands.Any()))
+            .Select(page => page.Name).Where(name => (string.CompareOrdinal(name, "docs/guides/s") < 0) == isFirstPart),
+    ];
 
-    [SkippableTheory]
-    [MemberData(nameof(Pages))]
-    public async Task The_commands_and_programs_of_a_page_work(string name)
+    private async Task RunAsync(string name)
     {
         foreach (var tool in s_tools) Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
         var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
@@ -59,5 +61,19 @@ public sealed class PageRunTests(ITestOutputHelper output)
         }
 
         return steps;
+    }
+
+    public sealed class FirstPart(ITestOutputHelper output) : PageRunTests(output)
+    {
+        [SkippableTheory]
+        [MemberData(nameof(GetPages), true)]
+        public Task The_commands_and_programs_work(string page) => RunAsync(page);
+    }
+
+    public sealed class SecondPart(ITestOutputHelper output) : PageRunTests(output)
+    {
+        [SkippableTheory]
+        [MemberData(nameof(GetPages), false)]
+        public Task The_commands_and_programs_work(string page) => RunAsync(page);
     }
 }

@@ -73,10 +73,12 @@ case $page in
     stop n3
     rm -r data/n3
     start n3.conf n3 follows
+    eventually can_write
     eventually aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
     start n4.conf n4 follows
     stop n3 n4
     rm -r data/n4
+    eventually can_write
     eventually aq member remove n4
     start n4.conf n4 follows
     stop n1 n2 n4
@@ -134,7 +136,7 @@ case $page in
     rm -r certs
     skip 'aq bench' 'it would slow down other tests, and BenchTests covers it' ;;
   docs/reference/configuration.md)
-    echo 'actorquorum.election.protocol = constant' >>cluster.conf
+    echo 'actorquorum { election.protocol = constant, peers.insecure = true }' >>cluster.conf
     touch app.conf ;;
   docs/reference/key-value-store.md)
     skip 'aq compact' 'it needs 1,000 revisions' ;;
