@@ -4,8 +4,11 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Tests.Configuration;
 
 [Trait("Row", "RP-1")]
-public sealed class NodeOptionsReaderTests : IDisposable
+public sealed partial class NodeOptionsReaderTests : IDisposable
 {
+    private const string Cluster =
+        "cluster { id = c, members { n1 { peer = \"h:1\", client = \"h:2\" }, n2 { peer = \"h:3\", client = \"[::1]:4\" } } }";
+
     private readonly ConfigurationFiles _files = new();
 
     public void Dispose() => _files.Dispose();
@@ -150,7 +153,7 @@ public sealed class NodeOptionsReaderTests : IDisposable
     {
         var path = _files.Write(
             "x.conf",
-            $"akka {{ loglevel = INFO }}\nbeat = 20ms\nactorquorum {{ node.name = n1, election.heartbeat = ${{beat}}, {ConfigurationFiles.Cluster} }}");
+            $"akka {{ loglevel = INFO }}\nbeat = 20ms\nactorquorum {{ node.name = n1, election.heartbeat = ${{beat}}, {Cluster} }}");
         NodeOptionsReader.Load(path).Election.Heartbeat.ShouldBe(TimeSpan.FromMilliseconds(20));
     }
 
@@ -171,7 +174,7 @@ public sealed class NodeOptionsReaderTests : IDisposable
     [InlineData("node { data-dir = \"q-\"${actorquorum.node.name}/x }", "q-n2/x")]
     public void A_node_named_on_the_command_line_has_its_own_directory(string text, string directory)
     {
-        var options = NodeOptionsReader.Load(_files.WriteSettings(text), "n2");
+        var options = NodeOptionsReader.Load(Write(text), "n2");
         (options.Name, options.DataDirectory).ShouldBe(("n2", directory));
     }
 
@@ -179,5 +182,17 @@ public sealed class NodeOptionsReaderTests : IDisposable
     public void Without_a_name_on_the_command_line_the_configured_directory_is_used() =>
         Load("node { name = n1, data-dir = \"q-\"${actorquorum.node.name} }").DataDirectory.ShouldBe("q-n1");
 
-    private NodeOptions Load(string text) => NodeOptionsReader.Load(_files.WriteSettings(text));
+    private NodeOptions Load(string text) => NodeOptionsReader.Load(Write(text));
+
+    private string Write(string text) => _files.Write("x.conf", $"actorquorum {{ {Cluster}\n{text}\n}}");
+
+    /// <summary>Returns the error's line number and message. The given text starts on line 2 of the file.</summary>
+    private (int Line, string Problem) Fails(string text)
+    {
+        var path = Write(text.Contains("node.name", StringComparison.Ordinal) ? text : text + "\nnode.name = n1");
+        var error = Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path));
+        var location = $"{path}:{error.Line}: ";
+        error.Message.ShouldStartWith(location);
+        return (error.Line, error.Message[location.Length..]);
+    }
 }

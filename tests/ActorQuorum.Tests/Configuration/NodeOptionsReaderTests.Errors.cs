@@ -4,13 +4,9 @@ using ActorQuorum.Tests.Hosting;
 
 namespace ActorQuorum.Tests.Configuration;
 
-[Trait("Row", "RP-1")]
-public sealed class NodeOptionsErrorTests : IDisposable
+/// <content>The errors for unknown keys, invalid values and missing files.</content>
+public sealed partial class NodeOptionsReaderTests
 {
-    private readonly ConfigurationFiles _files = new();
-
-    public void Dispose() => _files.Dispose();
-
     [Theory]
     [InlineData("node.nam = n1", "unknown key 'node.nam'; did you mean 'node.name'?")]
     [InlineData("election.timout = 5s", "unknown key 'election.timout'; did you mean 'election.timeout'?")]
@@ -183,7 +179,7 @@ public sealed class NodeOptionsErrorTests : IDisposable
     [InlineData("../n1", "node.name must have 1 to 64 letters (a-z, A-Z), digits, '.', '_' and '-', but is \"../n1\".")]
     [InlineData("", "node.name must be a non-empty string, but is \"\".")]
     public void An_invalid_name_on_the_command_line_is_an_error(string name, string problem) =>
-        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(_files.WriteSettings(""), name))
+        Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(Write(""), name))
             .Message.ShouldBe($"{_files.GetPath("x.conf")}:1: {problem}");
 
     [Theory]
@@ -213,7 +209,7 @@ public sealed class NodeOptionsErrorTests : IDisposable
     [Fact]
     public void An_error_names_the_included_file_that_has_the_key()
     {
-        var included = _files.Write("cluster.conf", $"actorquorum {{\n election.timout = 1s\n {ConfigurationFiles.Cluster} }}");
+        var included = _files.Write("cluster.conf", $"actorquorum {{\n election.timout = 1s\n {Cluster} }}");
         var path = _files.Write("n1.conf", "include \"cluster.conf\"\nactorquorum.node.name = n1");
         Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path))
             .Message.ShouldStartWith($"{included}:2: unknown key 'election.timout'");
@@ -229,20 +225,10 @@ public sealed class NodeOptionsErrorTests : IDisposable
 
         path = _files.Write(
             "n1.conf",
-            $"include \"cluster.conf\"\nactorquorum {{ {ConfigurationFiles.Cluster}\n node.name = n1, storage.kind = memory, "
+            $"include \"cluster.conf\"\nactorquorum {{ {Cluster}\n node.name = n1, storage.kind = memory, "
             + $"cluster.members.n1.peer = \"{Loopback.FreeAddress()}\" }}");
         var loggers = new RecordingLoggers();
         await using var node = await QuorumNode.StartAsync(NodeOptionsReader.Load(path), loggers);
         loggers.Lines.ShouldContain(line => line.Contains(warning, StringComparison.Ordinal));
-    }
-
-    /// <summary>Returns the error's line number and message. The given text starts on line 2 of the file.</summary>
-    private (int Line, string Problem) Fails(string text)
-    {
-        var path = _files.WriteSettings(text.Contains("node.name", StringComparison.Ordinal) ? text : text + "\nnode.name = n1");
-        var error = Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(path));
-        var location = $"{path}:{error.Line}: ";
-        error.Message.ShouldStartWith(location);
-        return (error.Line, error.Message[location.Length..]);
     }
 }
