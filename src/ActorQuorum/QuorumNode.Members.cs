@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Capabilities;
-using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
@@ -25,7 +24,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        IReadOnlyCollection<MemberContact> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var catchUpTimeout = timeout ?? s_attachTimeout;
         ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
@@ -39,7 +38,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), cancellationToken);
 
     /// <summary>Turns learners that have caught up into voters.</summary>
@@ -67,9 +66,9 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
-        MemberId member, MemberOptions contact, CancellationToken cancellationToken = default)
+        MemberId member, MemberContact contact, CancellationToken cancellationToken = default)
     {
-        var change = new UpdateContact(member, ToValidContact(contact, isAdded: false));
+        var change = new UpdateContact(member, ValidateContact(contact, isAdded: false));
         if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
             throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
         return ChangeMembersAsync(change, cancellationToken);
@@ -90,17 +89,17 @@ public sealed partial class QuorumNode : IMembershipNode
         return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
-    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberOptions> newcomers)
+    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberContact> newcomers)
     {
         ArgumentNullException.ThrowIfNull(newcomers);
         if (newcomers.Count > Membership.MaxMembers)
             throw Refused(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
         foreach (var newcomer in newcomers)
         {
-            var contact = ToValidContact(newcomer, isAdded: true);
+            var contact = ValidateContact(newcomer, isAdded: true);
             if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
                 throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
-            yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.Peer), contact);
+            yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.PeerAddress), contact);
         }
     }
 
@@ -115,7 +114,7 @@ public sealed partial class QuorumNode : IMembershipNode
     }
 
     /// <summary>Applies the same rules as the configuration file, so that no invalid name or address ever reaches the log.</summary>
-    private static MemberContact ToValidContact(MemberOptions member, bool isAdded)
+    private static MemberContact ValidateContact(MemberContact member, bool isAdded)
     {
         ArgumentNullException.ThrowIfNull(member);
         if (member.Name.Length > 0 && MembersReader.ValidateName(member.Name) is { } why)
@@ -127,6 +126,6 @@ public sealed partial class QuorumNode : IMembershipNode
                     nameof(member));
         if (isAdded && member.PeerAddress.Length == 0)
             throw new ArgumentException("A new member needs a peer address.", nameof(member));
-        return new(member.Name, member.PeerAddress, member.ClientAddress);
+        return member;
     }
 }

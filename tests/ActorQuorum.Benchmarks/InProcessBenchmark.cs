@@ -34,10 +34,10 @@ internal static class InProcessBenchmark
     /// <summary>Starts three nodes, and waits until one of them is the leader.</summary>
     public static async Task<QuorumNode[]> StartAsync(Workspace files)
     {
-        MemberOptions[] members =
+        MemberContact[] members =
         [
             .. Enumerable.Range(1, 3)
-                .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}")),
+                .Select(i => new MemberContact($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}")),
         ];
         var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(
             new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members },

@@ -34,7 +34,7 @@ internal static class SingletonNode
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         var members = Enumerable.Range(0, 3)
-            .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{ports[(2 * i) + 1]}", $"n{i}:1"))
+            .Select(i => new MemberContact($"n{i}", $"127.0.0.1:{ports[(2 * i) + 1]}", $"n{i}:1"))
             .ToArray();
         if (kind == "quorum")
         {

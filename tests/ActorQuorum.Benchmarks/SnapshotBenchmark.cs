@@ -24,7 +24,7 @@ internal static class SnapshotBenchmark
     {
         using var files = new Workspace();
         var members = Enumerable.Range(1, 3)
-            .Select(i => new MemberOptions($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}"))
+            .Select(i => new MemberContact($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}"))
             .ToArray();
         var nodes = new List<QuorumNode>();
         try

@@ -10,10 +10,10 @@ public sealed class WebCluster : IAsyncDisposable
 {
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("aq-browser-");
     private readonly ConcurrentDictionary<string, (QuorumNode Node, EtcdServer Server)> _running = [];
-    private readonly MemberOptions[] _members;
+    private readonly MemberContact[] _members;
 
     private WebCluster(int count) =>
-        _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
+        _members = [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
 
     /// <summary>The running nodes, ordered by name.</summary>
     public IEnumerable<QuorumNode> Nodes => _running.OrderBy(node => node.Key, StringComparer.Ordinal).Select(node => node.Value.Node);

@@ -108,11 +108,11 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     }
 
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberContact> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Members.AddRange(newcomers.Select((newcomer, i) => CreateMember(newcomer, i) with { IsLearner = true })));
 
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken = default) =>
         AttachAsync(newcomers, null, cancellationToken);
 
     public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
@@ -124,14 +124,14 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         ChangeAsync(() => Members.RemoveAll(member => members.Contains(member.Id)));
 
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
-        MemberId member, MemberOptions contact, CancellationToken cancellationToken = default) =>
+        MemberId member, MemberContact contact, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Replace([member], found => found with
         {
             PeerAddress = contact.PeerAddress.Length > 0 ? contact.PeerAddress : found.PeerAddress,
             ClientAddress = contact.ClientAddress.Length > 0 ? contact.ClientAddress : found.ClientAddress,
         }));
 
-    private static MemberInfo CreateMember(MemberOptions newcomer, int number) =>
+    private static MemberInfo CreateMember(MemberContact newcomer, int number) =>
         new(new MemberId(0xC3 + (ulong)number), newcomer.Name, newcomer.PeerAddress, newcomer.ClientAddress);
 
     private void Replace(IEnumerable<MemberId> members, Func<MemberInfo, MemberInfo> update)

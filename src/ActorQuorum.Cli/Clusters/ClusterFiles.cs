@@ -47,7 +47,7 @@ internal sealed class ClusterFiles
     /// existing files, or the default for a new cluster.
     /// </summary>
     /// <exception cref="CommandFailedException">The files describe a different cluster.</exception>
-    public IReadOnlyList<MemberOptions> GetOrCreateMembers(int? nodes, int? basePort, bool tls = false)
+    public IReadOnlyList<MemberContact> GetOrCreateMembers(int? nodes, int? basePort, bool tls = false)
     {
         if (!File.Exists(SharedConfig))
             Write(Plan(nodes ?? 3, new PortPlan(basePort ?? PortPlan.DefaultBasePort)), tls);
@@ -62,13 +62,13 @@ internal sealed class ClusterFiles
         return members;
     }
 
-    private static List<MemberOptions> Plan(int nodes, PortPlan ports) =>
+    private static List<MemberContact> Plan(int nodes, PortPlan ports) =>
     [
-        .. Enumerable.Range(1, nodes).Select(number => new MemberOptions(
+        .. Enumerable.Range(1, nodes).Select(number => new MemberContact(
             $"n{number}", $"127.0.0.1:{ports.PeerPort(number)}", $"127.0.0.1:{ports.ClientPort(number)}")),
     ];
 
-    private void Write(List<MemberOptions> members, bool tls)
+    private void Write(List<MemberContact> members, bool tls)
     {
         try
         {
@@ -91,7 +91,7 @@ internal sealed class ClusterFiles
     }
 
     /// <summary>Creates the certificates, and returns the HOCON settings that enable TLS with them.</summary>
-    private string CreateCertificates(List<MemberOptions> members)
+    private string CreateCertificates(List<MemberContact> members)
     {
         using var folder = new CertificateFolder(Paths.Folder, DateTimeOffset.UtcNow, CertificateLifetime);
         foreach (var member in members) folder.AddNode(member.Name);
@@ -99,7 +99,7 @@ internal sealed class ClusterFiles
         return folder.Paths.Settings + "\n";
     }
 
-    private static string MembersConfig(List<MemberOptions> members)
+    private static string MembersConfig(List<MemberContact> members)
     {
         var text = new StringBuilder(
                 "# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n")

@@ -5,7 +5,7 @@ using ActorQuorum.Client.Calls;
 namespace ActorQuorum.Cli.Clusters;
 
 /// <summary>Runs all nodes of a cluster on this machine, each in its own process, and merges their logs.</summary>
-internal sealed class ProcessCluster(IReadOnlyList<MemberOptions> members, ClusterFiles files, bool debug)
+internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, ClusterFiles files, bool debug)
 {
     // How long to wait for a node to exit before killing it. Two seconds are normally enough, but not on a busy machine.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);

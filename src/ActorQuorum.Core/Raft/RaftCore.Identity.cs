@@ -201,7 +201,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private static MemberContact MergeContact(ClusterMember member, MemberContact? reportedContact) =>
         reportedContact is { IsWithinBounds: true }
-            ? new MemberContact(reportedContact.Name, member.Contact.Peer, reportedContact.Client).Or(member.Contact).Or(reportedContact)
+            ? new MemberContact(reportedContact.Name, member.Contact.PeerAddress, reportedContact.ClientAddress)
+                .Or(member.Contact).Or(reportedContact)
             : member.Contact;
 
     /// <summary>

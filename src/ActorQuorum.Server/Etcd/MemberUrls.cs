@@ -30,31 +30,31 @@ internal static class MemberUrls
     }
 
     /// <summary>Returns the members to add, or null if a name or URL is invalid. Each member must have exactly one peer URL.</summary>
-    public static IReadOnlyList<MemberOptions>? ParseNewMembers(MemberAddRequest request)
+    public static IReadOnlyList<MemberContact>? ParseNewMembers(MemberAddRequest request)
     {
         if (request.PeerURLs.Count != 1)
         {
             return null;
         }
 
-        MemberOptions?[] members =
+        MemberContact?[] members =
         [
             ParseMember(request.Name, request.PeerURLs[0], request.ClientURL),
             .. request.Others.Select(other => ParseMember(other.Name, other.PeerURL, other.ClientURL)),
         ];
-        return members.All(member => member is { PeerAddress.Length: > 0 }) ? [.. members.OfType<MemberOptions>()] : null;
+        return members.All(member => member is { PeerAddress.Length: > 0 }) ? [.. members.OfType<MemberContact>()] : null;
     }
 
     /// <summary>Returns the new name and addresses of a member, or null if the request is invalid or empty.</summary>
-    public static MemberOptions? ParseUpdate(MemberUpdateRequest request) =>
+    public static MemberContact? ParseUpdate(MemberUpdateRequest request) =>
         request.PeerURLs is [] or [not ""] && (request.PeerURLs.Count + request.Name.Length + request.ClientURL.Length) > 0
             ? ParseMember(request.Name, request.PeerURLs.FirstOrDefault(""), request.ClientURL)
             : null;
 
-    private static MemberOptions? ParseMember(string name, string peerUrl, string clientUrl) =>
+    private static MemberContact? ParseMember(string name, string peerUrl, string clientUrl) =>
         (name.Length == 0 || MembersReader.ValidateName(name) is null)
         && ParseAddress(peerUrl) is { } peer && ParseAddress(clientUrl) is { } client
-            ? new MemberOptions(name, peer, client)
+            ? new MemberContact(name, peer, client)
             : null;
 
     /// <summary>Returns the host:port of a URL, "" for an empty URL, or null if the URL has no port or has a path.</summary>

@@ -24,7 +24,7 @@ public sealed partial class SimulatedCluster
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(_nodes.Count, MaxNodes);
         var number = _nodes.Count + 1;
-        var member = new MemberOptions($"n{number}", $"n{number}:1", $"n{number}:2");
+        var member = new MemberContact($"n{number}", $"n{number}:1", $"n{number}:2");
         var node = _createNode(member, [member]);
         node.IsOutOfService = true;
         _nodes.Add(node);

@@ -23,7 +23,7 @@ public sealed partial class SimulatedCluster
     private readonly Simulation _simulation;
     private readonly InvariantSet _invariants;
     private readonly List<SimulatedNode> _nodes = [];
-    private readonly Func<MemberOptions, MemberOptions[], SimulatedNode> _createNode;
+    private readonly Func<MemberContact, MemberContact[], SimulatedNode> _createNode;
 
     /// <summary>Starts <paramref name="nodes"/> nodes with the names n1, n2 and so on.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 15.</param>
@@ -45,7 +45,7 @@ public sealed partial class SimulatedCluster
         };
         _decisions = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));
-        MemberOptions[] members = [.. Enumerable.Range(1, nodes).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
+        MemberContact[] members = [.. Enumerable.Range(1, nodes).Select(i => new MemberContact($"n{i}", $"n{i}:1", $"n{i}:2"))];
         _createNode = (member, all) =>
         {
             var options = new NodeOptions { Name = member.Name, DataDirectory = "data", ClusterName = "simulated", Members = all };

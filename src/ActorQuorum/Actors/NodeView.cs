@@ -99,7 +99,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     {
         var configured = firstMembers.FirstOrDefault(other => other.Id == member.Id);
         var contact = member.Contact.Or(new(configured?.Name ?? "", configured?.PeerAddress ?? "", configured?.ClientAddress ?? ""));
-        return new(member.Id, contact.Name, contact.Peer, contact.Client) { IsLearner = member.IsLearner };
+        return new(member.Id, contact.Name, contact.PeerAddress, contact.ClientAddress) { IsLearner = member.IsLearner };
     }
 
     private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)

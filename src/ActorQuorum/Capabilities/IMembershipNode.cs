@@ -9,11 +9,11 @@ internal interface IMembershipNode
 {
     /// <inheritdoc cref="QuorumNode.AttachAsync"/>
     Task<IReadOnlyList<MemberInfo>> AttachAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+        IReadOnlyCollection<MemberContact> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="QuorumNode.AttachLearnersAsync"/>
     Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
-        IReadOnlyCollection<MemberOptions> newcomers, CancellationToken cancellationToken = default);
+        IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="QuorumNode.PromoteAsync"/>
     Task<IReadOnlyList<MemberInfo>> PromoteAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default);
@@ -22,5 +22,5 @@ internal interface IMembershipNode
     Task<IReadOnlyList<MemberInfo>> DetachAsync(IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="QuorumNode.UpdateAsync"/>
-    Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, MemberOptions contact, CancellationToken cancellationToken = default);
+    Task<IReadOnlyList<MemberInfo>> UpdateAsync(MemberId member, MemberContact contact, CancellationToken cancellationToken = default);
 }

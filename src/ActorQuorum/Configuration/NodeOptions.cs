@@ -19,7 +19,7 @@ public sealed record NodeOptions
     public required string ClusterName { get; init; }
 
     /// <summary>The founding members (<c>cluster.members</c>), sorted by name.</summary>
-    public required IReadOnlyList<MemberOptions> Members { get; init; }
+    public required IReadOnlyList<MemberContact> Members { get; init; }
 
     /// <summary>
     /// The cluster to join, or null for a founding member. A node that has already joined does not need this setting, because its data

@@ -83,7 +83,7 @@ public static class NodeOptionsReader
 
     /// <summary>Reads only the cluster's members. The file does not have to specify a node name.</summary>
     /// <exception cref="ConfigurationException">The file is missing or invalid.</exception>
-    internal static IReadOnlyList<MemberOptions> LoadMembers(string path)
+    internal static IReadOnlyList<MemberContact> LoadMembers(string path)
     {
         var file = HoconFiles.Read(path);
         var start = GetRootOrigin(file, path);
@@ -135,7 +135,7 @@ public static class NodeOptionsReader
     }
 
     /// <remarks><paramref name="members"/> is null in a constant election, which has no configured member list.</remarks>
-    private static string ReadName(SettingsSection node, IReadOnlyList<MemberOptions>? members, string? nodeName)
+    private static string ReadName(SettingsSection node, IReadOnlyList<MemberContact>? members, string? nodeName)
     {
         var names = string.Join(", ", members?.Select(m => m.Name) ?? []);
         var name = node.OptionalText("name")

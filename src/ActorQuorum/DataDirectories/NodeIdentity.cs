@@ -42,7 +42,7 @@ internal static class NodeIdentity
         var others = storage.Durable.LatestMembership().Members.Where(member => member.Id != configured.Self.Id).Select(member =>
         {
             var contact = member.Contact;
-            return new MemberInfo(member.Id, contact.Name, contact.Peer, contact.Client) { IsLearner = member.IsLearner };
+            return new MemberInfo(member.Id, contact.Name, contact.PeerAddress, contact.ClientAddress) { IsLearner = member.IsLearner };
         });
         return configured with
         {

@@ -9,7 +9,7 @@ internal static class LocalNodes
     public static IReadOnlyList<NodeOptions> Options(int count, string? dataDirectory)
     {
         // The addresses are just names in the in-memory network, so those stored in the log remain valid after a restart.
-        MemberOptions[] members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1"))];
+        MemberContact[] members = [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", $"n{i}:1"))];
         var network = InMemoryTransport.Settings($"local{Guid.NewGuid():n}");
         return
         [

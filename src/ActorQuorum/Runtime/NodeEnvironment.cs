@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Actors.Startup;
-using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Hosting;

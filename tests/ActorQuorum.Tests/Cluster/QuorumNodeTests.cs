@@ -202,19 +202,19 @@ public sealed class QuorumNodeTests : IAsyncLifetime
 
     private static Task<NodeInspection> InspectAsync(QuorumNode node) => Retry.WhileAsync(() => node.InspectAsync(), QuorumError.TimedOut);
 
-    private static MemberOptions[] Members(int count) =>
-        [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
+    private static MemberContact[] Members(int count) =>
+        [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
 
     private Task<QuorumNode[]> StartClusterAsync(int count) => StartClusterAsync(Members(count));
 
-    private async Task<QuorumNode[]> StartClusterAsync(MemberOptions[] members)
+    private async Task<QuorumNode[]> StartClusterAsync(MemberContact[] members)
     {
         var nodes = new List<QuorumNode>();
         foreach (var member in members) nodes.Add(await StartAsync(member, members, new()));
         return [.. nodes];
     }
 
-    private async Task<QuorumNode> StartAsync(MemberOptions self, MemberOptions[] members, LimitOptions limits, StorageOptions? log = null)
+    private async Task<QuorumNode> StartAsync(MemberContact self, MemberContact[] members, LimitOptions limits, StorageOptions? log = null)
     {
         var node = await QuorumNode.StartAsync(
             new()

@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.Configuration;
 [Trait("Row", "RP-1")]
 public sealed class ShippedFilesTests
 {
-    private static readonly MemberOptions[] Members =
+    private static readonly MemberContact[] Members =
     [
         new("n1", "127.0.0.1:7101", "127.0.0.1:2391"),
         new("n2", "127.0.0.1:7102", "127.0.0.1:2392"),

@@ -17,7 +17,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var members = Enumerable.Range(1, 3)
-            .Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))
+            .Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))
             .ToArray();
         foreach (var member in members)
         {

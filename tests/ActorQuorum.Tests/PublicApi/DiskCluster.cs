@@ -8,10 +8,10 @@ namespace ActorQuorum.Tests.PublicApi;
 internal sealed class DiskCluster(int count, int members = 0) : IAsyncDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("actorquorum-").FullName;
-    private readonly MemberOptions[] _members =
+    private readonly MemberContact[] _members =
     [
         .. Enumerable.Range(1, Math.Max(count, members))
-            .Select(i => new MemberOptions($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress())),
+            .Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress())),
     ];
     private readonly Dictionary<string, QuorumNode> _nodes = [];
 

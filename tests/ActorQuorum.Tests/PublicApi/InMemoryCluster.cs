@@ -6,11 +6,11 @@ namespace ActorQuorum.Tests.PublicApi;
 /// <summary>Nodes of one cluster in this process, without disks or sockets.</summary>
 internal sealed class InMemoryCluster : IAsyncDisposable
 {
-    private readonly MemberOptions[] _members;
+    private readonly MemberContact[] _members;
     private readonly Dictionary<string, QuorumNode> _nodes = [];
 
     public InMemoryCluster(int count) =>
-        _members = [.. Enumerable.Range(1, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1", $"n{i}:2"))];
+        _members = [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", $"n{i}:1", $"n{i}:2"))];
 
     public TestNetwork Network { get; } = new();
 

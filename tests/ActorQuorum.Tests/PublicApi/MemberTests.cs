@@ -83,13 +83,13 @@ public sealed class MemberTests
         foreach (var count in new[] { 63, 70 })
             await ShouldBeRefusedAsync(
                 QuorumError.TooManyMembers,
-                () => founder.AttachLearnersAsync([.. Enumerable.Range(10, count).Select(i => new MemberOptions($"n{i}", $"n{i}:1"))]));
+                () => founder.AttachLearnersAsync([.. Enumerable.Range(10, count).Select(i => new MemberContact($"n{i}", $"n{i}:1"))]));
         var tooLong = $"n5:{new string('0', 255)}1";
         await ShouldBeRefusedAsync(QuorumError.Refused, () => founder.AttachAsync([new("n5", tooLong)]));
         await ShouldBeRefusedAsync(QuorumError.Refused, () => founder.UpdateAsync(founder.Status.Self.Id, new("", "", tooLong)));
         await ShouldBeRefusedAsync(
             QuorumError.NoSuchMember, () => founder.DetachAsync([.. Enumerable.Range(10, 70).Select(i => new MemberId((ulong)i))]));
-        foreach (var bad in new MemberOptions[] { new("no name", "a:1"), new("n5", "nowhere"), new("n5", ""), new("n5", "a:1", "b:0") })
+        foreach (var bad in new MemberContact[] { new("no name", "a:1"), new("n5", "nowhere"), new("n5", ""), new("n5", "a:1", "b:0") })
             await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([bad]));
 
         founder.Members.ShouldBe(before);

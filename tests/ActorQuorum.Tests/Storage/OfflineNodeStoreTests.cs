@@ -55,7 +55,7 @@ public sealed class OfflineNodeStoreTests
         foreach (Membership membership in (Membership[])[storage.Durable.Snapshot.Membership, Membership.Decode(last.Payload.Span)])
         {
             ClusterMember solo = membership.Members.ShouldHaveSingleItem();
-            (solo.Id, solo.Incarnation, solo.IsVoter, solo.Contact.Peer).ShouldBe((s_configured.Self.Id, 0x222UL, true, "h1:1"));
+            (solo.Id, solo.Incarnation, solo.IsVoter, solo.Contact.PeerAddress).ShouldBe((s_configured.Self.Id, 0x222UL, true, "h1:1"));
         }
 
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty("the old files are deleted");

@@ -49,8 +49,8 @@ internal static class MembershipEncoding
     public static void WriteContact(ByteWriter writer, MemberContact contact)
     {
         writer.WriteString(contact.Name);
-        writer.WriteString(contact.Peer);
-        writer.WriteString(contact.Client);
+        writer.WriteString(contact.PeerAddress);
+        writer.WriteString(contact.ClientAddress);
     }
 
     public static MemberContact ReadContact(ref ByteReader reader)

@@ -44,8 +44,9 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
             foreach (var member in current.Members.Concat(added))
             {
                 if (member.Id == newcomer.Id) return Refuse(MembershipRefusal.AlreadyMember, $"{GetName(member)} is already a member");
-                if (newcomer.Contact.Peer.Length > 0 && member.Contact.Peer == newcomer.Contact.Peer)
-                    return Refuse(MembershipRefusal.AlreadyMember, $"{newcomer.Contact.Peer} is already the address of {GetName(member)}");
+                if (newcomer.Contact.PeerAddress.Length > 0 && member.Contact.PeerAddress == newcomer.Contact.PeerAddress)
+                    return Refuse(
+                        MembershipRefusal.AlreadyMember, $"{newcomer.Contact.PeerAddress} is already the address of {GetName(member)}");
             }
 
             added.Add(new(newcomer.Id, 0) { Session = index, Timeout = timeout, Contact = newcomer.Contact });
@@ -84,8 +85,8 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         if (current.Find(update.Member) is not { } member) return NoSuchMember(update.Member);
         if (!update.Contact.IsWithinBounds) return TooLong();
         foreach (var other in current.Members)
-            if (other.Id != member.Id && update.Contact.Peer.Length > 0 && other.Contact.Peer == update.Contact.Peer)
-                return Refuse(MembershipRefusal.AlreadyMember, $"{update.Contact.Peer} is already the address of {GetName(other)}");
+            if (other.Id != member.Id && update.Contact.PeerAddress.Length > 0 && other.Contact.PeerAddress == update.Contact.PeerAddress)
+                return Refuse(MembershipRefusal.AlreadyMember, $"{update.Contact.PeerAddress} is already the address of {GetName(other)}");
         return Accept(current.Select(each => each.Id == member.Id ? each with { Contact = update.Contact.Or(each.Contact) } : each));
     }
 

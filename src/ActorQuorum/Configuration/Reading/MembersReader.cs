@@ -15,7 +15,7 @@ internal static class MembersReader
 
     public static bool HasMembers(SettingsSection cluster) => cluster.Field("members").Value is not HoconObject { Fields.Count: 0 };
 
-    public static IReadOnlyList<MemberOptions> Read(SettingsSection cluster)
+    public static IReadOnlyList<MemberContact> Read(SettingsSection cluster)
     {
         if (cluster.Field("members").Value is not HoconObject members)
             throw cluster.Error("members", "must be an object, members { n1 { … } }, with the name of each member as its key.");
@@ -41,13 +41,13 @@ internal static class MembersReader
             ? null
             : $"must have 1 to {MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', but is \"{text}\".";
 
-    private static MemberOptions Read(string name, HoconField member, Dictionary<string, string> usedAddresses)
+    private static MemberContact Read(string name, HoconField member, Dictionary<string, string> usedAddresses)
     {
         if (ValidateName(name) is { } reason) throw member.KeyOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
         var path = $"{UnknownKeyCheck.Members}.{name}";
         if (member.Value is not HoconObject fields)
             throw member.KeyOrigin.Error($"{path} must be an object with peer and client, but is {member.Value.Describe()}.");
-        return new MemberOptions(name, ReadAddress("peer"), ReadAddress("client"));
+        return new MemberContact(name, ReadAddress("peer"), ReadAddress("client"));
 
         string ReadAddress(string key)
         {

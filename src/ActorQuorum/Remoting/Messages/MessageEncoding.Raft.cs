@@ -72,7 +72,7 @@ internal static partial class MessageEncoding
         Phase = (Wire.FoundingPhase)introduction.Phase,
         View = { introduction.View.Select(member => new Wire.Member { Id = member.Id.Value, Incarnation = member.Incarnation }) },
         Contact = introduction.Contact is { } contact
-            ? new Wire.MemberContact { Name = contact.Name, Peer = contact.Peer, Client = contact.Client }
+            ? new Wire.MemberContact { Name = contact.Name, Peer = contact.PeerAddress, Client = contact.ClientAddress }
             : null,
     };
 
