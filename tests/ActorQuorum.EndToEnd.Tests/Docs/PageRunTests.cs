@@ -1,0 +1,79 @@
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Tests.Common;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.EndToEnd.Tests.Docs;
+
+/// <summary>Runs the commands and C# programs of each page in order. <c>pages.sh</c> has the setup and the exceptions.</summary>
+[Trait("Issue", "18.6")]
+public abstract class PageRunTests(ITestOutputHelper output)
+{
+    /// <summary>A private network lets a page use its own addresses and ports. All of its processes end with the script.</summary>
+    private static readonly string[] s_isolation = ["--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"];
+
+    private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
+
+    /// <summary>Splits the pages into two parts that take about the same time, because only classes run in parallel.</summary>
+    public static TheoryData<string> GetPages(bool isFirstPart) =>
+    [
+        .. Page.All.Where(page => page.Blocks.Any(block => block.Language == "csharp" || block.Commands.Any()))
+            .Select(page => page.Name).Where(name => (string.CompareOrdinal(name, "docs/guides/s") < 0) == isFirstPart),
+    ];
+
+    private async Task RunAsync(string name)
+    {
+        foreach (var tool in s_tools) Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
+        var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
+        Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
+        using var folder = new ScratchFolder();
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(new Page(name), folder));
+        var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
+
+        var run = await CliProcess.RunAsync(
+            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]));
+
+        run.ExitCode.ShouldBe(0, run.ToString());
+        output.WriteLine(run.Output);
+    }
+
+    /// <summary>Saves each block to a file such as <c>hocon-1</c>, and returns a shell line for each command and program.</summary>
+    private static List<string> ExtractSteps(Page page, ScratchFolder folder)
+    {
+        List<string> steps = [];
+        Dictionary<string, int> counts = [];
+        foreach (var block in page.Blocks)
+        {
+            counts[block.Language] = counts.GetValueOrDefault(block.Language) + 1;
+            var name = $"{block.Language}-{counts[block.Language]}";
+            var file = folder.Write(name, block.Text);
+            if (block.Language == "csharp" && Snippet.Compile(block.Text) is { Options.OutputKind: OutputKind.ConsoleApplication } program)
+            {
+                program.WithAssemblyName(name).Emit($"{file}.dll").Success.ShouldBeTrue($"{block.Place} does not compile");
+                File.Copy(Path.ChangeExtension(CliProcess.Library, "runtimeconfig.json"), $"{file}.runtimeconfig.json");
+                steps.Add($"dotnet {name}.dll");
+            }
+            else if (!block.Text.StartsWith("#!", StringComparison.Ordinal))
+            {
+                steps.AddRange(block.Commands);
+            }
+        }
+
+        return steps;
+    }
+
+    public sealed class FirstPart(ITestOutputHelper output) : PageRunTests(output)
+    {
+        [SkippableTheory]
+        [MemberData(nameof(GetPages), true)]
+        public Task The_commands_and_programs_work(string page) => RunAsync(page);
+    }
+
+    public sealed class SecondPart(ITestOutputHelper output) : PageRunTests(output)
+    {
+        [SkippableTheory]
+        [MemberData(nameof(GetPages), false)]
+        public Task The_commands_and_programs_work(string page) => RunAsync(page);
+    }
+}
