@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Hosting;
-using ActorQuorum.Tests.Common;
 using Akka.Dispatch;
 
 namespace ActorQuorum.Tests.Hosting;
