@@ -5,6 +5,7 @@ using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Files;
+using ActorQuorum.Hosting;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Metrics;
 using ActorQuorum.Remoting;
@@ -42,7 +43,7 @@ internal sealed partial class NodeActor(
             case FromPeer(var from, var peerMessage): OnPeerMessage(from, peerMessage); break;
             case DiskCondition(var space): OnDiskCondition(space); break;
             case CommandsApplied(var commands): OnCommandsApplied(commands); break;
-            case ApplyPaused: context.Storage.Tell(ApplyMore.Instance); break;
+            case ApplyPaused: ResumeApplying(); break;
             case ViewReady ready: OnViewReady(ready); break;
             case StateInstalled installed: OnStateInstalled(installed); break;
             case LeasesChanged(var changes): OnLeasesChanged(changes); break;
@@ -190,5 +191,17 @@ internal sealed partial class NodeActor(
         _outbox.Flush();
         _outbox.DropWaiting();
         stopped();
+    }
+
+    /// <summary>
+    /// Starts the next slice after the other actors have run. A heartbeat passes through several of Akka.Remote's actors, and would
+    /// otherwise wait for a slice at each of them.
+    /// </summary>
+    private void ResumeApplying()
+    {
+        if (EventLoop.Current is { } loop) loop.AfterPass(Resume);
+        else Resume();
+
+        void Resume() => context.Storage.Tell(ApplyMore.Instance);
     }
 }
