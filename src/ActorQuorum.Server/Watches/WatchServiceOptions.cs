@@ -12,6 +12,9 @@ internal sealed record WatchServiceOptions
 
     public int MaxWatches { get; init; } = 100_000;
 
+    /// <summary>Lets the watches that read old history enter the thread pool one at a time. All streams share it.</summary>
+    public SemaphoreSlim CatchUpGate { get; } = new(1);
+
     public MemoryBudget EventMemory { get; init; } = MemoryBudget.Unlimited;
 
     public MemoryBudget WatchMemory { get; init; } = MemoryBudget.Unlimited;

@@ -40,6 +40,7 @@ internal sealed class WatchStream : IDisposable
     private readonly Channel<Func<ValueTask>> _work = Channel.CreateUnbounded<Func<ValueTask>>(new() { SingleReader = true });
     private readonly SemaphoreSlim _requestSlots = new(MaxQueuedRequests);
     private WatchOutput _output = null!;
+    private CancellationToken _cancellationToken;
     private long _nextId;
     private bool _notifiesProgress;
 
@@ -64,7 +65,7 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Sends answers and events until the stream ends.</summary>
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
-        _output = output;
+        (_output, _cancellationToken) = (output, cancellationToken);
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
@@ -168,6 +169,7 @@ internal sealed class WatchStream : IDisposable
     {
         if (watch.IsClosed) return;
         var next = watch.Changes.Next;
+        if (_hub.Source.History.Revision - next > MaxChanges) await YieldAsync();
         var state = watch.Changes.Read(_changes, MaxChanges, MaxBytes);
         if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
         if (state == WatchState.Compacted)
@@ -195,6 +197,14 @@ internal sealed class WatchStream : IDisposable
         }
 
         if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
+    }
+
+    /// <summary>Lets other work run first. Watches that scan a long history would otherwise delay heartbeats.</summary>
+    private async Task YieldAsync()
+    {
+        await _options.CatchUpGate.WaitAsync(_cancellationToken);
+        await Task.Yield();
+        _options.CatchUpGate.Release();
     }
 
     /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>

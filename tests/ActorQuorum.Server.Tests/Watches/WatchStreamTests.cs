@@ -25,13 +25,15 @@ public sealed class WatchStreamTests : IDisposable
     private readonly MemoryBudget _memory = new(limitBytes: 1 << 20);
     private readonly MemoryBudget _watchMemory = new(limitBytes: 2200);
     private readonly Body _body = new();
+    private readonly WatchServiceOptions _options;
     private readonly WatchStream _stream;
     private readonly WatchOutput _output;
     private readonly Task _sending;
 
     public WatchStreamTests()
     {
-        _stream = new(_node, _store.Watches, new() { FragmentBytes = 100, WatchMemory = _watchMemory }, new(), _ => null, _time);
+        _options = new() { FragmentBytes = 100, WatchMemory = _watchMemory };
+        _stream = new(_node, _store.Watches, _options, new(), _ => null, _time);
         _output = new(_client, _body, _memory, _time, _cancellation.Token);
         _sending = _stream.SendAsync(_output, _cancellation.Token);
     }
@@ -62,6 +64,19 @@ public sealed class WatchStreamTests : IDisposable
         while (!last.IsCanceled) last = await _client.NextAsync();
         last.CompactRevision.ShouldBe(compacted);
         _store.Watches.Count.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_watch_that_is_far_behind_waits_for_its_turn_and_can_be_cancelled()
+    {
+        for (var i = 0; i < 3000; i++) Put("a");
+        await _options.CatchUpGate.WaitAsync();
+        await CreateAsync(new() { Key = Text("a"), StartRevision = 2 });
+
+        await _cancellation.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _sending.InTime());
+        _client.Waiting.ShouldBe(0);
     }
 
     [Fact]
