@@ -93,7 +93,7 @@ internal static class AttackBenchmark
         }
     }
 
-    /// <summary>Requests the newest key repeatedly. Request and response are small, but the node must visit every key.</summary>
+    /// <summary>Requests the newest keys repeatedly. Request and response are small, but the node must visit every key.</summary>
     private static async Task SortAsync(string address, bool writes, CancellationToken stop)
     {
         var range = new RangeRequest
@@ -102,7 +102,7 @@ internal static class AttackBenchmark
             RangeEnd = ByteString.CopyFromUtf8("l"),
             SortTarget = RangeRequest.Types.SortTarget.Mod,
             SortOrder = RangeRequest.Types.SortOrder.Descend,
-            Limit = 1,
+            Limit = 1000,
         };
         var txn = new TxnRequest { Success = { new RequestOp { RequestRange = range } } };
         if (writes) txn.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8("small") } });

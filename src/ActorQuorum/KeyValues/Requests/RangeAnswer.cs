@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
@@ -35,50 +36,40 @@ internal static class RangeAnswer
     {
         var found = new List<IndexSlot>();
         var count = Collect(root, fields, revision, found);
-        if (fields.HasRevisionBounds)
-        {
-            var request = fields;
-            found.RemoveAll(slot => IsOutOfBounds(slot.Newest, request));
-        }
 
-        // As in etcd, a sort target without an order means ascending order.
-        if (fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending)
-        {
-            found.Sort(new SlotOrder(fields.SortTarget, fields.SortOrder == SortOrder.Descending));
-        }
-
+        // The list and the smaller arrays that it outgrew become garbage.
+        memory?.RecordArrays(found.Capacity * Unsafe.SizeOf<IndexSlot>(), count: 2);
         var hasMore = fields.Limit > 0 && found.Count > fields.Limit;
         var selected = CollectionsMarshal.AsSpan(found)[..(hasMore ? (int)fields.Limit : found.Count)];
         return KeyValueAnswer.Range(selected, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
     }
 
+    /// <summary>Collects the requested keys in order, plus at least one more if the limit omits any.</summary>
+    /// <returns>The number of keys in the interval.</returns>
     private static int Collect(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
     {
-        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds. One extra key is
-        // collected to detect whether there are more.
-        var isLimitedFirst = fields.Limit > 0 && fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds;
-        var maxCount = fields.CountOnly ? 0 : isLimitedFirst ? Math.Min(fields.Limit, int.MaxValue - 1) + 1 : int.MaxValue;
-        if (fields.Interval.IsSingle)
-        {
-            var isFound = root.TryFind(fields.Interval.Start.Span, revision, out var slot);
-            if (isFound && maxCount > 0)
-            {
-                found.Add(slot);
-            }
+        // As in etcd, a sort target without an order means ascending order.
+        Comparison<IndexSlot>? order = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending
+            ? new SlotOrder(fields.SortTarget, fields.SortOrder == SortOrder.Descending).Compare
+            : null;
 
-            return isFound ? 1 : 0;
-        }
-
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        var isLimitedFirst = order is null || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
+        var needed = fields.Limit is > 0 and < int.MaxValue ? (int)fields.Limit + 1 : int.MaxValue;
         var count = 0;
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
             count++;
-            if (found.Count < maxCount)
-            {
-                found.Add(slot);
-            }
+            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields) || (isLimitedFirst && found.Count == needed)) continue;
+            found.Add(slot);
+            if (found.Count / 2 < needed) continue;
+
+            // Drop the keys that can no longer be in the answer, so that the memory depends on the limit, not on the store.
+            found.Sort(order!);
+            found.RemoveRange(needed, found.Count - needed);
         }
 
+        if (order is not null) found.Sort(order);
         return count;
     }
 
@@ -89,7 +80,7 @@ internal static class RangeAnswer
         || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
 
     // Ties are always broken by ascending key, so that every node returns the same order.
-    private sealed class SlotOrder(SortTarget target, bool isDescending) : IComparer<IndexSlot>
+    private sealed class SlotOrder(SortTarget target, bool isDescending)
     {
         public int Compare(IndexSlot left, IndexSlot right)
         {
