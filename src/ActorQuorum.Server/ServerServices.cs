@@ -35,7 +35,6 @@ internal sealed class ServerServices : IDisposable
 
     private readonly ServiceCollection _registrations = new();
     private readonly List<Action<IEndpointRouteBuilder>> _endpoints = [];
-    private readonly PasswordQueue _passwords = new();
     private readonly CallInterceptor _interceptor;
     private ServiceProvider? _provider;
 
@@ -54,13 +53,13 @@ internal sealed class ServerServices : IDisposable
             new WatchService(node, access, new() { EventMemory = budget, WatchMemory = new(budget.LimitBytes / 4, budget) }, time),
             WatchBase.BindService);
         Add(new ClusterService(node, access, isTls), Cluster.BindService);
-        Add(new AuthService(node, access, _passwords), Etcd.Wire.Auth.BindService);
+        Add(new AuthService(node, access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         Add(new MaintenanceService(node, time), Maintenance.BindService);
         if (node is IWatchedNode)
         {
             CandidateCall CreateCall(ServerCallContext context) => new(new(node) { Caller = access.GetCaller(context) });
             Add(new LockService(node, CreateCall), Etcd.Wire.V3Lock.Lock.BindService);
-            Add(new ElectionService(node, CreateCall), Election.BindService);
+            Add(new ElectionService(node, memory, Clients, CreateCall), Election.BindService);
         }
 
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
@@ -77,11 +76,7 @@ internal sealed class ServerServices : IDisposable
 
     public GrpcRoutes BuildRoutes() => new(Provider, endpoints => _endpoints.ForEach(map => map(endpoints)));
 
-    public void Dispose()
-    {
-        _passwords.Dispose();
-        _provider?.Dispose();
-    }
+    public void Dispose() => _provider?.Dispose();
 
     private void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
         where TService : class

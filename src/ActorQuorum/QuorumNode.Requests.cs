@@ -8,8 +8,10 @@ namespace ActorQuorum;
 /// <content>Commands and queries, with individual or batched completion.</content>
 public sealed partial class QuorumNode : IBatchedNode
 {
-    private readonly AnswerBatches _shortRequests = AnswerBatches.ForShortRequests();
-    private readonly AnswerBatches _longQueries = AnswerBatches.ForLongQueries();
+    private readonly AnswerBatches _batches = new();
+
+    // At least two threads, so that a single long query does not block the others.
+    private readonly ExpensiveWork _expensiveQueries = new(Math.Max(2, Environment.ProcessorCount - 1));
 
     /// <inheritdoc/>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
@@ -21,11 +23,11 @@ public sealed partial class QuorumNode : IBatchedNode
         QueryAsync(query, consistency, null, cancellationToken);
 
     Task<CommandResult> IBatchedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        ProposeAsync(command, _shortRequests, cancellationToken);
+        ProposeAsync(command, _batches, cancellationToken);
 
     Task<CommandResult> IBatchedNode.QueryInBatchAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, bool isShort, CancellationToken cancellationToken) =>
-        QueryAsync(query, consistency, isShort ? _shortRequests : _longQueries, cancellationToken);
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        QueryAsync(query, consistency, _batches, cancellationToken);
 
     private async Task<CommandResult> ProposeAsync(
         ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
@@ -42,6 +44,20 @@ public sealed partial class QuorumNode : IBatchedNode
         using var permit = Admit(query, cancellationToken);
         using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
         var answer = await request.Task.ConfigureAwait(false);
-        return answer.Result ?? answer.View!.Query(query);
+        if (answer.View is not { } view) return answer.Result!;
+        return view.IsExpensive(query) ? await RunExpensiveAsync(view, query, cancellationToken).ConfigureAwait(false) : view.Query(query);
+    }
+
+    private async Task<CommandResult> RunExpensiveAsync(IStateView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _expensiveQueries.RunAsync(() => view.Query(query), _options.Limits.RequestTimeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw Refused(QuorumError.Overloaded, "overloaded: too many large reads are waiting on this node; retry, or read fewer keys");
+        }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     public override Task<StoreAnswer> Range(byte[] request, ServerCallContext context)
     {
         ThrowIf(RangeFields.Read(GetMessage(request), out var fields));
-        return QueryAsync(request, CommandKind.Range, fields.IsSerializable, isShort: fields.Interval.IsSingle, context);
+        return QueryAsync(request, CommandKind.Range, fields.IsSerializable, context);
     }
 
     public override Task<StoreAnswer> Put(byte[] request, ServerCallContext context)
@@ -37,7 +37,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     {
         ThrowIf(TxnFields.Read(GetMessage(request), out var txn));
         return txn.IsReadOnly
-            ? QueryAsync(request, CommandKind.Txn, txn.IsSerializable, isShort: false, context)
+            ? QueryAsync(request, CommandKind.Txn, txn.IsSerializable, context)
             : ProposeAsync(request, CommandKind.Txn, context);
     }
 
@@ -57,17 +57,14 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         }
     }
 
-    private async Task<StoreAnswer> QueryAsync(
-        byte[] request, CommandKind kind, bool isSerializable, bool isShort, ServerCallContext context)
+    private async Task<StoreAnswer> QueryAsync(byte[] request, CommandKind kind, bool isSerializable, ServerCallContext context)
     {
         var consistency = isSerializable ? Consistency.Serializable : Consistency.Linearizable;
         var caller = access.GetCaller(context);
         if (isSerializable) access.CheckUser(caller);
         var query = Command.AddPrefix(request, kind, caller);
-
-        // A JSON call counts as long, because converting its response would delay the rest of the batch.
-        var result = await node.QueryInBatchAsync(
-            query, consistency, isShort && context is not GatewayCallContext, context.CancellationToken);
+        var result = await (_batched?.QueryInBatchAsync(query, consistency, context.CancellationToken)
+            ?? node.QueryAsync(query, consistency, context.CancellationToken));
         return CreateAnswer(result, context, Refusal.NoMemory);
     }
 
@@ -80,13 +77,12 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             throw ErrorTable.TooLarge.ToException();
         }
 
-        var result = await (GetBatchedNode(context)?.ProposeInBatchAsync(command, context.CancellationToken)
+        // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
+        var batched = context is GatewayCallContext ? null : _batched;
+        var result = await (batched?.ProposeInBatchAsync(command, context.CancellationToken)
             ?? node.ProposeAsync(command, context.CancellationToken));
         return CreateAnswer(result, context, Refusal.AnswerLost);
     }
-
-    /// <summary>Returns null for JSON calls, because converting a response to JSON would delay the rest of the batch.</summary>
-    private IBatchedNode? GetBatchedNode(ServerCallContext context) => context is GatewayCallContext ? null : _batched;
 
     private StoreAnswer CreateAnswer(CommandResult result, ServerCallContext context, Refusal refusal)
     {

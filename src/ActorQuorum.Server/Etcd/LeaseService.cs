@@ -70,7 +70,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
         var keys = time is not null && request.Keys
-            ? NullIfNoSuchLease(await ListAsync(LeaseRequests.Keys(request.ID, caller), context))
+            ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
         memory.Reserve(keys.Payload.Length, context, Refusal.NoMemory);
@@ -82,7 +82,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        var result = await ListAsync(LeaseRequests.All(access.GetCaller(context)), context);
+        var result = await node.QueryAsync(
+            LeaseRequests.All(access.GetCaller(context)), Consistency.Linearizable, context.CancellationToken);
         memory.Reserve(result.OrThrow().Payload.Length, context, Refusal.NoMemory);
         var answer = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
@@ -122,12 +123,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     }
 
     /// <summary>Returns null if the lease does not exist.</summary>
-    private async Task<CommandResult?> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
-        NullIfNoSuchLease(await node.QueryAsync(query, Consistency.Linearizable, cancellationToken));
-
-    private Task<CommandResult> ListAsync(ReadOnlyMemory<byte> query, ServerCallContext context) =>
-        node.QueryInBatchAsync(query, Consistency.Linearizable, isShort: false, context.CancellationToken);
-
-    private static CommandResult? NullIfNoSuchLease(CommandResult result) =>
-        result.Error == Refusal.NoSuchLease.Error ? null : result.OrThrow();
+    private async Task<CommandResult?> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        var result = await node.QueryAsync(query, Consistency.Linearizable, cancellationToken);
+        return result.Error == Refusal.NoSuchLease.Error ? null : result.OrThrow();
+    }
 }

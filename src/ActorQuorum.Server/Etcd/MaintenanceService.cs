@@ -46,7 +46,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
         var query = Command.Encode(CommandKind.HashKV, request, Caller.Process);
-        var result = await node.QueryInBatchAsync(query, Consistency.Serializable, isShort: false, context.CancellationToken);
+        var result = await node.QueryAsync(query, Consistency.Serializable, context.CancellationToken);
         var response = HashKVResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         response.Header = node.HeaderAt(result.Revision);
         return response;

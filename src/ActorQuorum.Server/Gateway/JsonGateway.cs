@@ -61,7 +61,8 @@ internal sealed class JsonGateway(
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
-        if (!budget.TryTake(MemoryBudget.CallBytes))
+        var memory = method.IsStream ? budget.ForStreams : budget;
+        if (!memory.TryTake(MemoryBudget.CallBytes))
         {
             return await FailAsync(context, ErrorTable.TooManyRequests);
         }
@@ -72,7 +73,7 @@ internal sealed class JsonGateway(
         }
         finally
         {
-            budget.Return(MemoryBudget.CallBytes);
+            memory.Return(MemoryBudget.CallBytes);
         }
     }
 

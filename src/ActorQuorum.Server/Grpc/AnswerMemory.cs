@@ -20,7 +20,17 @@ internal sealed class AnswerMemory(MemoryBudget budget)
     /// <exception cref="RpcException">The answer is too large for JSON, or there is not enough memory.</exception>
     public void Reserve(int sizeBytes, ServerCallContext context, Refusal refusal)
     {
-        if (sizeBytes <= MemoryBudget.SmallBytes) return;
+        if (Take(sizeBytes, context, refusal) is not { } reservation) return;
+        var http = context.GetHttpContext();
+        http.Response.RegisterForDispose(reservation);
+        http.Features.Set(new LongAnswer(default));
+    }
+
+    /// <summary>Reserves memory for a response until the result is disposed. Returns null for a small response.</summary>
+    /// <exception cref="RpcException">The answer is too large for JSON, or there is not enough memory.</exception>
+    public IDisposable? Take(int sizeBytes, ServerCallContext context, Refusal refusal)
+    {
+        if (sizeBytes <= MemoryBudget.SmallBytes) return null;
         var isJson = context is GatewayCallContext;
         if (isJson && sizeBytes > JsonLimitBytes)
             throw new Status(
@@ -28,10 +38,7 @@ internal sealed class AnswerMemory(MemoryBudget budget)
                 $"actorquorum: the answer of {sizeBytes} bytes exceeds the JSON limit of {JsonLimitBytes} bytes; set a limit, or use gRPC")
                 .ToException();
         var reservation = new Reservation(budget, isJson ? (long)sizeBytes * JsonCopies : sizeBytes);
-        if (!budget.TryTake(reservation.SizeBytes)) throw refusal.ToException();
-        var http = context.GetHttpContext();
-        http.Response.RegisterForDispose(reservation);
-        http.Features.Set(new LongAnswer(default));
+        return budget.TryTake(reservation.SizeBytes) ? reservation : throw refusal.ToException();
     }
 
     private sealed class Reservation(MemoryBudget budget, long sizeBytes) : IDisposable

@@ -34,6 +34,7 @@ internal sealed class GrpcMiddleware(
     {
         var startedAt = Stopwatch.GetTimestamp();
         var isUnary = route.Method.Type == MethodType.Unary;
+        var memory = isUnary ? budget : budget.ForStreams;
         var takenBytes = 0;
         try
         {
@@ -48,7 +49,7 @@ internal sealed class GrpcMiddleware(
             }
             else
             {
-                takenBytes = budget.TryTake(MemoryBudget.CallBytes) ? MemoryBudget.CallBytes : 0;
+                takenBytes = memory.TryTake(MemoryBudget.CallBytes) ? MemoryBudget.CallBytes : 0;
                 refusal = takenBytes > 0 ? Status.DefaultSuccess : ErrorTable.TooManyRequests;
             }
 
@@ -81,7 +82,7 @@ internal sealed class GrpcMiddleware(
         }
         finally
         {
-            budget.Return(takenBytes);
+            memory.Return(takenBytes);
         }
 
         instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, GetStatusCode(context.Response), startedAt, !isUnary);

@@ -1,7 +1,10 @@
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.Server.Grpc;
+using ActorQuorum.Server.Http;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
@@ -9,7 +12,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Election service.</summary>
-internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, CandidateCall> createCall) : Election.ElectionBase
+internal sealed class ElectionService(
+    IQuorumNode node, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)
+    : Election.ElectionBase
 {
     private static readonly Status s_notLeader = new(StatusCode.Unknown, "election: not leader");
     private static readonly Status s_noLeader = new(StatusCode.Unknown, "election: no leader");
@@ -24,7 +29,7 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
         {
             Name = request.Name, Key = joined.Candidate.Key, Rev = joined.Candidate.CreateRevision, Lease = lease,
         };
-        if (joined.Value != request.Value) await ChangeAsync(call.Store, leader, lease, request.Value, token);
+        if (joined.HasOtherValue) await ChangeAsync(call.Store, leader, lease, request.Value, token);
         await call.WaitAsync(joined, s_notLeader, token);
         return new() { Header = node.HeaderAt(joined.Revision), Leader = leader };
     }
@@ -39,17 +44,22 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
         var (first, revision) = await createCall(context).Store.RangeAsync(Candidate.First(request.Name), context.CancellationToken);
-        return first.Kvs.Count == 0 ? throw s_noLeader.ToException() : new() { Header = node.HeaderAt(revision), Kv = first.Kvs[0] };
+        if (first.Kvs.Count == 0) throw s_noLeader.ToException();
+        memory.Reserve(first.CalculateSize(), context, Refusal.NoMemory);
+        return new() { Header = node.HeaderAt(revision), Kv = first.Kvs[0] };
     }
 
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        var (store, token) = (createCall(context).Store, context.CancellationToken);
+        var store = createCall(context).Store;
+
+        // SendAsync flushes each response itself, with a timeout.
+        responseStream.WriteOptions = new(WriteFlags.BufferHint);
         while (true)
         {
             try
             {
-                await ObserveOneAsync(store, request.Name, responseStream, token);
+                await ObserveOneAsync(store, request.Name, responseStream, context);
             }
             catch (CompactedException)
             {
@@ -70,22 +80,38 @@ internal sealed class ElectionService(IQuorumNode node, Func<ServerCallContext, 
     /// candidate joins.
     /// </summary>
     private async Task ObserveOneAsync(
-        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, CancellationToken token)
+        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        var (first, revision) = await store.RangeAsync(Candidate.First(name), token);
-        if (first.Kvs.Count == 0)
+        var token = context.CancellationToken;
+        var (key, revision) = await SendLeaderAsync(store, name, responseStream, context);
+        if (key is null)
         {
             await foreach (var _ in store.WatchAsync(Candidate.AllKeys(name), revision + 1, token)) break;
             return;
         }
 
-        var leader = first.Kvs[0];
-        await responseStream.WriteAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, token);
-        await foreach (var changes in store.WatchAsync(new KeyInterval(leader.Key.Memory, default), revision + 1, token))
+        await foreach (var changes in store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, token))
         {
             if (changes.Changes[0].Entry is not { } entry) return;
-            await responseStream.WriteAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, token);
+            await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
         }
+    }
+
+    /// <summary>Sends the current leader, if there is one. Returns only its key, so that an idle stream does not hold the value.</summary>
+    private async Task<(ByteString? Key, long Revision)> SendLeaderAsync(
+        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
+    {
+        var (first, revision) = await store.RangeAsync(Candidate.First(name), context.CancellationToken);
+        if (first.Kvs is not [var leader]) return (null, revision);
+        await SendAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, responseStream, context);
+        return (leader.Key, revision);
+    }
+
+    private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
+    {
+        using var reservation = memory.Take(response.CalculateSize(), context, Refusal.NoMemory);
+        await responseStream.WriteAsync(response, context.CancellationToken);
+        await clients.WriteAsync(context.GetHttpContext(), rest: default);
     }
 
     private static async Task<long> ChangeAsync(

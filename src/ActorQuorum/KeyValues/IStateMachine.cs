@@ -83,6 +83,9 @@ internal interface IStateMachine
 internal interface IStateView
 {
     CommandResult Query(ReadOnlyMemory<byte> query);
+
+    /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
+    bool IsExpensive(ReadOnlyMemory<byte> query);
 }
 
 /// <summary>

@@ -61,6 +61,9 @@ internal sealed class KeyValueView(
         };
     }
 
+    public bool IsExpensive(ReadOnlyMemory<byte> query) =>
+        Command.TryDecode(query, out var kind, out var request, out _) && new QueryCost(Index, Revision).IsExpensive(kind, request);
+
     private CommandResult Range(ReadOnlyMemory<byte> request)
     {
         if (RangeFields.Read(request, out var fields) is { } refusal)

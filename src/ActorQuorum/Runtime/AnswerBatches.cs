@@ -6,26 +6,25 @@ namespace ActorQuorum.Runtime;
 /// Delivers answers back to back on a few pool threads, so that the server can send many responses together. The event loop and the
 /// sockets between members use the same pool. A backlog therefore waits here, where it cannot delay heartbeats.
 /// </summary>
-/// <param name="answersPerThread">The backlog per thread above which another thread is started.</param>
 /// <param name="maxThreads">The maximum number of threads that deliver answers at the same time.</param>
 /// <param name="time">Measures how long a batch has run.</param>
 /// <param name="schedule">Adds a work item to the end of the thread pool's queue.</param>
-internal sealed class AnswerBatches(int answersPerThread, int maxThreads, TimeProvider time, Action<IThreadPoolWorkItem> schedule)
-    : IThreadPoolWorkItem
+internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IThreadPoolWorkItem> schedule) : IThreadPoolWorkItem
 {
     /// <summary>After this time, a batch returns its thread to the pool.</summary>
     public static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
+
+    // The backlog per thread above which another thread is started.
+    private const int AnswersPerThread = 64;
 
     private readonly ConcurrentQueue<(LocalRequest Request, LocalAnswer Answer)> _answers = new();
     private int _waiting;
     private int _threads;
 
-    /// <summary>For writes and single-key reads. With 64 clients on two CPUs, batching makes reads about 20% faster.</summary>
-    public static AnswerBatches ForShortRequests() => new(answersPerThread: 64, Environment.ProcessorCount, TimeProvider.System, Schedule);
-
-    /// <summary>For queries that can visit many keys. A single one can outlast an election timeout, so one thread is left free.</summary>
-    public static AnswerBatches ForLongQueries() =>
-        new(answersPerThread: 0, Math.Max(1, Environment.ProcessorCount - 1), TimeProvider.System, Schedule);
+    public AnswerBatches()
+        : this(Environment.ProcessorCount, TimeProvider.System, Schedule)
+    {
+    }
 
     /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
     public void Add(LocalRequest request, in LocalAnswer answer)
@@ -33,7 +32,7 @@ internal sealed class AnswerBatches(int answersPerThread, int maxThreads, TimePr
         _answers.Enqueue((request, answer));
         var waiting = Interlocked.Increment(ref _waiting);
         var threads = Volatile.Read(ref _threads);
-        if (threads == 0 || (threads < maxThreads && waiting > threads * answersPerThread)) TryStart(threads);
+        if (threads == 0 || (threads < maxThreads && waiting > threads * AnswersPerThread)) TryStart(threads);
     }
 
     void IThreadPoolWorkItem.Execute()

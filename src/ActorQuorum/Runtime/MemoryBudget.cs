@@ -17,6 +17,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     private const int ReservedShare = 4;
     private const int ShareOfProcess = 4;
+    private const int ShareOfStreams = 4;
 
     // Arrays of this size or larger go on the large object heap. Garbage there can grow to several times the size of the live data
     // before it is collected.
@@ -39,6 +40,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// leave room for the copy.
     /// </summary>
     public MemoryBudget ForParts => field ??= new(limitBytes, this) { IsForParts = true };
+
+    /// <summary>The share of this budget for open streams. They can stay open forever, so they must leave room for other calls.</summary>
+    public MemoryBudget ForStreams => field ??= new(limitBytes / ShareOfStreams, this);
 
     private bool IsForParts { get; init; }
 
@@ -78,14 +82,15 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public byte[] AllocateAnswer(int sizeBytes)
     {
-        (parent ?? this).RecordArrays(sizeBytes, count: 1);
+        RecordArrays(sizeBytes, count: 1);
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
     }
 
     /// <summary>Counts short-lived arrays. Starts a background garbage collection if many large ones have piled up.</summary>
     public void RecordArrays(int sizeBytes, int count)
     {
-        if (sizeBytes < LargeObjectBytes) return;
+        parent?.RecordArrays(sizeBytes, count);
+        if (parent is not null || sizeBytes < LargeObjectBytes) return;
         var collections = GC.CollectionCount(GC.MaxGeneration);
         if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
         if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= limitBytes / ShareOfOldAnswers) return;

@@ -158,7 +158,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         _node.Leader = default;
         _node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
-        using var passwords = new PasswordQueue();
+        var passwords = new PasswordQueue();
         var service = new AuthService(_node, _access, passwords);
 
         var login = await service.Authenticate(new() { Name = "alice", Password = "apple" }, As(""));

@@ -8,7 +8,7 @@ public sealed class PasswordQueueTests
     [Fact]
     public async Task Concurrent_hashes_and_waiting_callers_are_limited()
     {
-        using var queue = new PasswordQueue();
+        var queue = new PasswordQueue();
         using var release = new ManualResetEventSlim();
         var (running, maxRunning) = (0, 0);
         int Work()
@@ -31,7 +31,7 @@ public sealed class PasswordQueueTests
     [Fact]
     public async Task A_cancelled_caller_leaves_the_queue()
     {
-        using var queue = new PasswordQueue();
+        var queue = new PasswordQueue();
         using var release = new ManualResetEventSlim();
         var busy = Enumerable.Range(0, PasswordQueue.Limit - 1)
             .Select(_ => queue.RunAsync(() => release.Wait(Timeout.Infinite), CancellationToken.None))

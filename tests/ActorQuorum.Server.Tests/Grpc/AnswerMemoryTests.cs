@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
+using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
@@ -17,7 +18,8 @@ public sealed class AnswerMemoryTests
 {
     private const int ValueBytes = 1_000_000;
     private const int BudgetBytes = 16 << 20;
-    private static readonly byte[] s_large = WireClient.Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("large") });
+    private static readonly ByteString s_key = ByteString.CopyFromUtf8("election/large");
+    private static readonly byte[] s_large = WireClient.Frame(new RangeRequest { Key = s_key });
     private readonly ManualTime _time = new();
 
     [Fact]
@@ -46,11 +48,28 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public async Task A_client_that_stops_reading_an_answer_is_disconnected()
+    public async Task Idle_streams_leave_memory_for_other_calls()
+    {
+        const int Streams = 128;
+        await using var rig = await ServerRig.OpenAsync(new LimitOptions { ClientMemoryBytes = Streams * MemoryBudget.CallBytes }, _time);
+        using var idle = await StalledClient.ConnectAsync(rig.Server.Address);
+
+        for (var i = 0; i < Streams; i++) await idle.CallAsync(ServerRig.Watch, []);
+
+        await Eventually.ShouldBeAsync(() => idle.Refused == Streams * 3 / 4, "the streams get a quarter of the budget");
+        (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("small") })).Code.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(ServerRig.Range)]
+    [InlineData("/v3electionpb.Election/Leader")]
+    [InlineData("/v3electionpb.Election/Observe")]
+    public async Task A_client_that_stops_reading_an_answer_is_disconnected(string method)
     {
         await using var rig = await OpenAsync();
         using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
-        await stalled.CallAsync(ServerRig.Range, s_large);
+        var election = new LeaderRequest { Name = ByteString.CopyFromUtf8("election") };
+        await stalled.CallAsync(method, method == ServerRig.Range ? s_large : WireClient.Frame(election));
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > ValueBytes, "the answer waits");
         await Eventually.ShouldBeAsync(
             () =>
@@ -87,7 +106,7 @@ public sealed class AnswerMemoryTests
     public async Task A_large_event_arrives_completely()
     {
         await using var rig = await OpenAsync();
-        var request = new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("large"), StartRevision = 2 } };
+        var request = new WatchRequest { CreateRequest = new() { Key = s_key, StartRevision = 2 } };
         await using var answers = await rig.Client.OpenAsync(ServerRig.Watch, request);
         (await ReadAsync(answers)).Created.ShouldBeTrue();
         (await ReadAsync(answers)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
@@ -121,7 +140,7 @@ public sealed class AnswerMemoryTests
     private async Task<ServerRig> OpenAsync()
     {
         var rig = await ServerRig.OpenAsync(new LimitOptions { ClientMemoryBytes = BudgetBytes }, _time);
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8("large"), Value = ByteString.CopyFrom(new byte[ValueBytes]) };
+        var put = new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[ValueBytes]) };
         (await rig.Client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
         return rig;
     }

@@ -1,5 +1,4 @@
 using ActorQuorum.Runtime;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.Runtime;
 
@@ -32,7 +31,7 @@ public sealed class AnswerBatchesTests
 
     private void AddAnswers(int count, int maxThreads, TimeSpan cost)
     {
-        var batches = new AnswerBatches(answersPerThread: 1, maxThreads, _time, _pool.Enqueue);
+        var batches = new AnswerBatches(maxThreads, _time, _pool.Enqueue);
         for (var i = 0; i < count; i++)
         {
             var request = new LocalRequest(MemoryBudget.Unlimited, new(), batches);

@@ -36,7 +36,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, 0) },
-        Success = { Put(key, lease, value), new RequestOp { RequestRange = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2) } },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = LastTwoKeys(name) } },
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
 
@@ -60,7 +60,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     /// <summary>Selects the keys of this candidate and its predecessor.</summary>
     public RangeRequest QueryPosition()
     {
-        var request = Select(Name, RangeRequest.Types.SortOrder.Descend, limit: 2);
+        var request = LastTwoKeys(Name);
         request.MaxCreateRevision = CreateRevision;
         return request;
     }
@@ -75,6 +75,14 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     }
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
+
+    /// <summary>Omits the values, because a candidate keeps the response for as long as it waits.</summary>
+    private static RangeRequest LastTwoKeys(ByteString name)
+    {
+        var request = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2);
+        request.KeysOnly = true;
+        return request;
+    }
 
     private static RangeRequest Select(ByteString name, RangeRequest.Types.SortOrder order, long limit)
     {

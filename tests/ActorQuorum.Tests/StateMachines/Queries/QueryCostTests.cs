@@ -1,0 +1,58 @@
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Etcd;
+using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
+
+namespace ActorQuorum.Tests.StateMachines.Queries;
+
+public sealed class QueryCostTests
+{
+    private const int KeyCount = 10_000;
+    private readonly KeyValueStore _store = new();
+
+    public QueryCostTests()
+    {
+        for (var i = 0; i < KeyCount; i++) _store.Apply(1, Command.Encode(CommandKind.Put, Put($"k{i:0000}").RequestPut));
+        _store.Apply(1, Command.Encode(CommandKind.Put, Put("large", new string('x', QueryCost.MaxCheapBytes)).RequestPut));
+    }
+
+    [Theory]
+    [InlineData("""{ }""", true)]
+    [InlineData("""{ "limit": 10 }""", false)]
+    [InlineData("""{ "limit": 10, "sort_target": "MOD" }""", true)]
+    [InlineData("""{ "limit": 10, "revision": 2 }""", true)]
+    public void A_range_over_many_keys_is_cheap_only_if_it_can_stop_early(string options, bool isExpensive) =>
+        _store.View.IsExpensive(ReadAllKeys(options)).ShouldBe(isExpensive);
+
+    [Fact]
+    public void All_parts_of_a_transaction_count_together()
+    {
+        var twoHundredKeys = Get("k0000", "k0200");
+
+        IsExpensive(Do(twoHundredKeys)).ShouldBeFalse();
+        IsExpensive(Do(twoHundredKeys, Else(twoHundredKeys))).ShouldBeTrue();
+        IsExpensive(Txn([Version("k", Compare.Types.CompareResult.Equal, 1, "l")], [])).ShouldBeTrue();
+        IsExpensive(Do(Get("large"))).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_sorted_range_with_a_limit_does_not_collect_all_keys()
+    {
+        var (view, query) = (_store.View, ReadAllKeys("""{ "limit": 1, "sort_target": "MOD", "sort_order": "DESCEND" }"""));
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        var result = view.Query(query);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(KeyCount);
+        var answer = RangeResponse.Parser.ParseFrom(result.Payload.Span);
+        (answer.Kvs.Single().Key.ToStringUtf8(), answer.More, answer.Count).ShouldBe(("k9999", true, KeyCount));
+    }
+
+    private static ReadOnlyMemory<byte> ReadAllKeys(string options)
+    {
+        var range = RangeRequest.Parser.ParseJson(options);
+        (range.Key, range.RangeEnd) = (Bytes("k"), Bytes("l"));
+        return Command.Encode(CommandKind.Range, range);
+    }
+
+    private bool IsExpensive(TxnRequest txn) => _store.View.IsExpensive(Command.Encode(CommandKind.Txn, txn));
+}
