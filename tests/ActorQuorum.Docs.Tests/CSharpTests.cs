@@ -28,7 +28,23 @@ public sealed class CSharpTests
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
 
-    public static TheoryData<string> Places => [.. CodeBlock.In("csharp").Select(block => block.Place)];
+    /// <summary>A copied snippet without usings is only a fragment. It is compiled as part of its source file.</summary>
+    public static TheoryData<string> Places =>
+        [.. CodeBlock.In("csharp").Where(block => block.Source.Length == 0 || IsUsing(block.Lines[0])).Select(block => block.Place)];
+
+    public static TheoryData<string> CopiedPlaces =>
+        [.. CodeBlock.In("csharp").Where(block => block.Source.Length > 0).Select(block => block.Place)];
+
+    [Theory]
+    [MemberData(nameof(CopiedPlaces))]
+    public void A_copied_snippet_matches_its_source_file(string place)
+    {
+        var snippet = CodeBlock.In("csharp").Single(block => block.Place == place);
+        Normalize(File.ReadLines(Path.Combine(Repository.Root, snippet.Source)))
+            .ShouldContain(Normalize(snippet.Lines.SkipWhile(IsUsing)), Case.Sensitive, $"{place} differs from {snippet.Source}");
+
+        static string Normalize(IEnumerable<string> lines) => string.Join('\n', lines.Select(line => line.Trim())).Trim();
+    }
 
     [Theory]
     [MemberData(nameof(Places))]
@@ -44,4 +60,6 @@ public sealed class CSharpTests
         CSharpCompilation.Create("Snippet", [CSharpSyntaxTree.ParseText(usings), program], s_references, options).GetDiagnostics()
             .Where(problem => problem.Severity == DiagnosticSeverity.Error).Select(problem => problem.ToString()).ShouldBeEmpty(place);
     }
+
+    private static bool IsUsing(string line) => line.StartsWith("using ", StringComparison.Ordinal);
 }

@@ -33,7 +33,10 @@ internal sealed partial record Page(string Name)
                 }
                 else if (block is null)
                 {
-                    block = new($"{Name}:{number}", fence.Groups["language"].Value, fence.Groups["indent"].Length, []);
+                    block = new($"{Name}:{number}", fence.Groups["language"].Value, fence.Groups["indent"].Length, [])
+                    {
+                        Source = fence.Groups["source"].Value,
+                    };
                 }
                 else
                 {
@@ -66,7 +69,7 @@ internal sealed partial record Page(string Name)
     private static IEnumerable<string> FilesIn(string folder) =>
         Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*.md", SearchOption.AllDirectories);
 
-    [GeneratedRegex(@"^(?<indent> *)```(?<language>\w*)")]
+    [GeneratedRegex(@"^(?<indent> *)```(?<language>\w*)( source=(?<source>\S+))?")]
     private static partial Regex Fence();
 
     [GeneratedRegex("^ *```.*?^ *```", RegexOptions.Multiline | RegexOptions.Singleline)]
@@ -82,6 +85,9 @@ internal sealed partial record Page(string Name)
 /// <summary>A fenced code block. <paramref name="Place"/> is its page and line number, for failure messages.</summary>
 internal sealed record CodeBlock(string Place, string Language, int Indent, List<string> Lines)
 {
+    /// <summary>The file that the block was copied from, given as <c>source=PATH</c> after the language; otherwise empty.</summary>
+    public string Source { get; init; } = "";
+
     public string Text => string.Join('\n', Lines) + "\n";
 
     public static IEnumerable<CodeBlock> In(params string[] languages) =>
