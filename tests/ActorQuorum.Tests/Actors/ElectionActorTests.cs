@@ -3,7 +3,6 @@ using ActorQuorum.Actors;
 using ActorQuorum.Actors.Logs;
 using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
@@ -38,7 +37,7 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         (_node, _others) = (CreateTestProbe("node"), CreateTestProbe("others"));
         var environment = new ActorEnvironment(Sys, _time, _lifetime, _ => throw new NotSupportedException());
         var context = new NodeContext(environment, () => DiskSpace.Enough) { Node = _node };
-        var peers = new ProbedPeers(_others);
+        var peers = new RaftPeers(message => _others.Tell(message));
         context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers, _applied));
         var options = new RaftOptions
         {
@@ -115,33 +114,4 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     private static RequestVoteReply VoteFor(RequestVote request) => new(
         0, request.To, request.From, request.Term, s_members.Single(member => member.Id == request.To).Incarnation,
         request.Term, IsGranted: true, request.IsPreVote);
-
-    private sealed class ProbedPeers(TestProbe members) : IPeers
-    {
-        public bool Send(RaftMessage message)
-        {
-            members.Tell(message);
-            return true;
-        }
-
-        public bool Send(MemberId to, PeerMessage message) => throw new NotSupportedException();
-
-        public void Connect(MemberId member, PeerAddress address) => throw new NotSupportedException();
-
-        public void Disconnect(MemberId member) => throw new NotSupportedException();
-
-        public PeerConnection GetConnectionStatus(MemberId member) => throw new NotSupportedException();
-    }
-
-    /// <summary>A storage actor whose writes complete immediately.</summary>
-    private sealed class InstantStorage(NodeContext context, IPeers peers, List<ApplyWork> applied) : UntypedActor
-    {
-        protected override void OnReceive(object message)
-        {
-            if (message is ApplyWork work) applied.Add(work);
-            if (message is not PersistWork(var persist)) return;
-            context.Election.Tell(new Persisted(persist.LastIndex, persist.Generation, persist.Sequence));
-            foreach (var waiting in persist.OnceDurable) peers.Send(waiting);
-        }
-    }
 }
