@@ -35,4 +35,22 @@ public sealed class RosterVoteTests
             Epoch = Epoch, Master = A.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
         });
     }
+
+    /// <summary>This node received a later message from C than the founder did. Both must still count the same members.</summary>
+    [Fact]
+    public void A_silent_member_of_the_first_roster_counts_as_lost()
+    {
+        var node = new VotingCoreRig(new() { Self = B });
+        node.Run(0.5, () => node.Receive(C, beat => beat with { OpenSince = 1 }));
+        node.Run(0.2, () => node.Receive(A));
+        node.ReceiveRoster(A, Epoch, ClaimState.Acting, node.CreateRoster(new(1, 1), A, B, C));
+        node.MakeDurable();
+
+        node.Run(1, () => node.Receive(A, beat => beat with
+        {
+            Epoch = Epoch, Master = A.Id, ClaimState = ClaimState.Acting, Stamp = new(1, 1), Counter = 1,
+        }));
+
+        node.Events.OfType<MemberLost>().Select(lost => (lost.Member, lost.Live, lost.Lost)).ShouldBe([(C, 2, 1)]);
+    }
 }

@@ -120,6 +120,21 @@ public sealed class NodeActorTests
     }
 
     [Fact]
+    public void A_late_answer_to_a_request_from_before_a_restart_is_ignored()
+    {
+        _node.Turn(NodeRig.Other);
+        var (oldRequest, _) = _node.Ask();
+        var restarted = new NodeRig(seed: 0x5EED);
+        restarted.Turn(NodeRig.Other);
+        var (request, reply) = restarted.Ask();
+
+        restarted.Tell(new FromPeer(NodeRig.Other, new ForwardReply(oldRequest.Id, null, QuorumError.Refused, "old")));
+        restarted.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, null, QuorumError.Refused, "new")));
+
+        reply.Message.ShouldBe("new");
+    }
+
+    [Fact]
     public void A_command_refused_by_an_overloaded_leader_fails_immediately()
     {
         _node.Turn(NodeRig.Self);

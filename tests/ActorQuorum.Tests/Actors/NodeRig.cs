@@ -22,7 +22,13 @@ internal sealed class NodeRig
     private readonly IActorRef _actor;
 
     public NodeRig(params string[] processors)
+        : this(seed: 0, processors)
     {
+    }
+
+    public NodeRig(ulong seed, params string[] processors)
+    {
+        Pending = new(MaxPending, MaxPendingBytes, seed);
         IStateMachine machine = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
         MemberInfo[] members = [new(Self, "n1", "n1:1", "n1:2"), new(Other, "n2", "n2:1", "n2:2")];
@@ -45,7 +51,7 @@ internal sealed class NodeRig
 
     public static MemberId Other { get; } = new(2);
 
-    public PendingRequests Pending { get; } = new(MaxPending, MaxPendingBytes, seed: 0);
+    public PendingRequests Pending { get; }
 
     public NodeTally Tally { get; } = new();
 
