@@ -14,12 +14,13 @@ public abstract class KnownBugs(ITestOutputHelper output)
 
     private protected static TheoryData<string> GetNames(ImmutableArray<Mutant> bugs) => [.. bugs.Select(bug => bug.Name)];
 
-    private protected void AssertDetected(ImmutableArray<Mutant> bugs, string name)
+    private protected Finding AssertDetected(ImmutableArray<Mutant> bugs, string name)
     {
         var cluster = new MutatedCluster(bugs.Single(bug => bug.Name == name));
         var finding = cluster.FindBug(MaxSeeds);
-        finding.ShouldNotBeNull($"{name}: seeds 1 to {MaxSeeds} missed this bug; no fault triggers it, or no invariant detects it");
+        finding.ShouldNotBeNull($"{name}: {MaxSeeds} seeds missed this bug; no fault triggers it, or no invariant detects it");
         var message = finding.Message.Length <= MaxMessageLength ? finding.Message : finding.Message[..MaxMessageLength];
         output.WriteLine($"{name}: seed {finding.Seed}, {finding.Guarantee}\n{message}");
+        return finding;
     }
 }

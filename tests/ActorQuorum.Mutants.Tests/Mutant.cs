@@ -27,6 +27,9 @@ internal sealed partial record Edit(string File, string Original, string Replace
 /// <summary>A known bug and the edits that introduce it. All edits must be in the same project.</summary>
 internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
 {
+    /// <summary>The seed at which the search for the bug starts.</summary>
+    public ulong FirstSeed { get; init; } = 1;
+
     public int Nodes { get; init; } = 5;
 
     /// <summary>Whether to simulate the constant election instead of Raft.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Loader;
 using ActorQuorum.Mutants.Tests.Compilation;
 
 namespace ActorQuorum.Mutants.Tests;
@@ -17,8 +18,7 @@ internal sealed class MutatedCluster
 
     public MutatedCluster(Mutant mutant)
     {
-        var (name, bytes) = ProjectCompiler.ForProject(mutant.Project).Compile(mutant.Edits);
-        var testKit = new MutantLoadContext(name, bytes).LoadFromAssemblyName(new("ActorQuorum.TestKit"));
+        var testKit = CreateContext(mutant).LoadFromAssemblyName(new("ActorQuorum.TestKit"));
         var simulation = mutant.UsesConstantElection ? "ActorQuorum.TestKit.Voting.VotingSimulation" : "ActorQuorum.TestKit.Simulation";
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
         _runType = testKit.GetType(simulation + "Run", throwOnError: true)!;
@@ -28,10 +28,17 @@ internal sealed class MutatedCluster
     /// <summary>Returns the failure from the first seed that fails, or null if all seeds pass.</summary>
     public Finding? FindBug(int seeds)
     {
-        for (ulong seed = 1; seed <= (ulong)seeds; seed++)
+        for (var seed = _mutant.FirstSeed; seed < _mutant.FirstSeed + (ulong)seeds; seed++)
             if (RunSeed(seed) is { } finding)
                 return finding;
         return null;
+    }
+
+    private static AssemblyLoadContext CreateContext(Mutant mutant)
+    {
+        if (mutant.Edits.IsEmpty) return AssemblyLoadContext.Default;
+        var (name, bytes) = ProjectCompiler.ForProject(mutant.Project).Compile(mutant.Edits);
+        return new MutantLoadContext(name, bytes);
     }
 
     private Finding? RunSeed(ulong seed)

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>Seeds that found a bug, with the settings used at the time. docs/proof.md describes the bugs.</summary>
+/// <summary>
+/// Seeds that once failed, with the settings used at the time. Their runs have changed since then, so they may no longer reach their
+/// bugs. docs/proof.md lists the tests that fail if a bug in the product returns.
+/// </summary>
 public sealed class PastSeedTests
 {
     /// <summary>The faults that existed at the time. With a different set of faults, the same seed produces a different run.</summary>
@@ -15,7 +18,7 @@ public sealed class PastSeedTests
     [InlineData(4, "a start on a full disk, and a late election of a leader in an old term")]
     [InlineData(13267, "a restarted follower accepted an answer to a request of its previous process")]
     [InlineData(1022, "a disk was lost after its acknowledgement was sent")]
-    [InlineData(1795189767029, "a forwarded delete arrived twice")]
+    [InlineData(1795189767029, "the simulated network delivered a forwarded delete twice, which TCP never does")]
     public void A_seed_that_found_a_bug_passes_now(ulong seed, string bug)
     {
         var report = new SimulationRun(new() { Seed = seed, Nodes = 5, Duration = TimeSpan.FromSeconds(30), Faults = s_upToReordering })
