@@ -143,7 +143,7 @@ internal sealed class SimulationRun
         var applyWindow = 1 + (int)random.Below(MaxSmallWindow);
         return node => WithSegments(node) with
         {
-            Limits = node.Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applyWindow },
+            Limits = WithSegments(node).Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applyWindow },
         };
     }
 
