@@ -45,11 +45,11 @@ public sealed class RunRecorderTests
     public void A_violated_guarantee_is_recorded_with_the_events_before_it()
     {
         var run = new SimulationRun(s_options with { Duration = TimeSpan.FromSeconds(20) });
-        run.Cluster.Invariants.Add(new NoEntry500());
+        run.Cluster.Invariants.Add(new NoEntry200());
         var recording = RunRecording.Record(run, new(null, TimeSpan.FromSeconds(1)), CancellationToken.None);
         using var json = JsonDocument.Parse(Json(recording));
-        json.RootElement.GetProperty("guarantee").GetString().ShouldBe(nameof(NoEntry500));
-        json.RootElement.GetProperty("reason").GetString()!.ShouldContain("has entry 500");
+        json.RootElement.GetProperty("guarantee").GetString().ShouldBe(nameof(NoEntry200));
+        json.RootElement.GetProperty("reason").GetString()!.ShouldContain("has entry 200");
         var end = json.RootElement.GetProperty("end").GetInt64();
         var last = json.RootElement.GetProperty("slices").EnumerateArray().Last();
         end.ShouldBeInRange(last.GetProperty("at").GetInt64(), last.GetProperty("at").GetInt64() + 1_000_000);
@@ -104,9 +104,9 @@ public sealed class RunRecorderTests
     }
 
     /// <summary>An invariant that every cluster eventually violates.</summary>
-    private sealed class NoEntry500 : ClusterInvariant
+    private sealed class NoEntry200 : ClusterInvariant
     {
         public override void Changed(SimulatedNode node, CoreView before) =>
-            Require(node.Core.Log.LastIndex < 500, $"{node.Name} has entry 500");
+            Require(node.Core.Log.LastIndex < 200, $"{node.Name} has entry 200");
     }
 }
