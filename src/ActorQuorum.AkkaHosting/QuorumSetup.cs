@@ -49,6 +49,6 @@ public sealed class QuorumSetup : Setup
         system.Settings.Setup.Get<QuorumSetup>() is { HasValue: true, Value: var setup }
             ? setup
             : throw new InvalidOperationException(
-                $"The actor system '{system.Name}' has no quorum: "
+                $"The actor system '{system.Name}' is not connected to ActorQuorum: "
                 + "call WithQuorum() in AddAkka(...), or pass a QuorumSetup to ActorSystem.Create.");
 }

@@ -16,7 +16,7 @@ const string Usage = """
       join [ENTRIES [SECONDS [log|snapshot]]]
                            a fourth node joins a cluster with ENTRIES 100-byte entries (default 1000000) at 1,000 puts/s,
                            compared with a control run of SECONDS seconds (default 20)
-      vote [ROUNDS]        constant election: startup, master killed, master leaving, idle cost (default 20 rounds)
+      vote [ROUNDS]        time to elect a master at startup, after a kill and after a planned stop (default 20 rounds)
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 3 rounds)
       compare put|get CLIENTS ROUNDS ENDPOINTS...
@@ -24,8 +24,8 @@ const string Usage = """
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       attack [TXNS [follower]]
-                           a node's memory and a well-behaved client's latency while other clients never read responses, open
-                           silent connections, send TXNS transactions with large responses (default 1000000), or sort many keys
+                           a node's memory and a well-behaved client's latency under four attacks: unread responses,
+                           silent connections, TXNS transactions with large responses (default 1000000), and large sorts
       all                  everything except compare, singleton and attack
     """;
 

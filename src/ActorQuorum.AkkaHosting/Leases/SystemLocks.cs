@@ -20,7 +20,7 @@ internal sealed class SystemLocks : IExtension
     }
 
     /// <summary>Returns the shared locks for this time to live.</summary>
-    /// <exception cref="InvalidOperationException">The system has no quorum.</exception>
+    /// <exception cref="InvalidOperationException">ActorQuorum is not configured for this actor system.</exception>
     public static QuorumLocks GetOrCreate(ActorSystem system, TimeSpan timeToLive)
     {
         var extension = system.WithExtension<SystemLocks, Provider>();

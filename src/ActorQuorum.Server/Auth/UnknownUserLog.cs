@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Auth;
 
-/// <summary>Logs rejected calls from deleted or unknown users, at most once per user and period.</summary>
+/// <summary>Logs rejected calls from deleted or unknown users. Each user is logged at most once in ten minutes.</summary>
 internal sealed class UnknownUserLog(ILogger log, TimeProvider time)
 {
     // The maximum number of warnings per period. Without it, anyone could flood the log by sending tokens with made-up names.

@@ -10,7 +10,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>A node's process on the <see cref="VotingNetwork"/>, with its connections and datagrams.</summary>
+/// <summary>Connects a simulated node to the <see cref="VotingNetwork"/>, for peer messages and discovery broadcasts.</summary>
 internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network)
     : IBroadcast
 {

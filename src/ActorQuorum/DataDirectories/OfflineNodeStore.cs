@@ -34,7 +34,7 @@ internal sealed class OfflineNodeStore : IDisposable
         if (options.Storage == StorageKind.Memory)
             throw new DataDirectoryException($"{options.Name} stores nothing on disk (storage = memory). Restart it instead.");
 
-        // A node that joined got its ids from the cluster, so they cannot be derived from its configuration.
+        // If the node joined an existing cluster, that cluster assigned its ids. They are not in the configuration.
         ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
         ClusterIdentity configured = ClusterIdentity.Create(options with { Join = joined });
         DataDirectory directory = DataDirectory.OpenStopped(files, options.DataDirectory);

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Rows QC-6 to QC-8 of the reference systems: nodes that leave or are lost.</summary>
+/// <summary>Nodes that leave or become unreachable (QC-6 to QC-8 in docs/reference-rows.md).</summary>
 public sealed class LeavingRowTests
 {
     private readonly VotingCoreCluster _cluster = new();
@@ -38,7 +38,7 @@ public sealed class LeavingRowTests
 
     [Fact]
     [Trait("Row", "QC-7")]
-    public void A_silent_node_is_lost_as_fast_as_a_stopped_one()
+    public void An_unreachable_node_is_marked_as_lost_within_1200_ms()
     {
         _cluster.StartMany(4);
         _cluster.RunUntil(() => _cluster.AgreesOn("A", 4), 5, "four agree");

@@ -28,7 +28,7 @@ public sealed class LockedNodeTests
     }
 
     [Fact]
-    public async Task A_login_waits_for_the_users_instead_of_refusing_a_correct_password()
+    public async Task A_login_during_log_replay_reports_no_leader_instead_of_a_wrong_password()
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.IsLocked = true;

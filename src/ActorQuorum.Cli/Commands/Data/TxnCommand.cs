@@ -29,11 +29,11 @@ internal static class TxnCommand
         {
             Details =
             [
-                "The language is the same as etcdctl's. It has three parts, separated by blank lines. Missing parts at the end are empty:",
+                "The language is the same as etcdctl's. It has three parts, separated by blank lines. Trailing parts may be omitted:",
                 "  compares    TARGET(\"KEY\") SIGN \"OPERAND\"    TARGET: value, version, create, mod, lease; SIGN: = != < >",
                 "  requests    put, get, del as on the command line, executed if all comparisons are true",
                 "  requests    the same, executed otherwise",
-                "Put words with spaces in \"...\", which allows \\n \\t \\r \\\" \\\\ \\xNN \\uNNNN, or in '...', which allows no escapes.",
+                "Wrap text with spaces in \"...\", which allows \\n \\t \\r \\\" \\\\ \\xNN \\uNNNN, or in '...', which allows no escapes.",
             ],
         };
         command.Add(file);

@@ -290,7 +290,7 @@ public sealed class JointConsensusTests
     };
 
     [Fact]
-    public void A_contact_can_be_changed()
+    public void The_name_and_addresses_of_a_member_can_be_changed()
     {
         var cluster = CoreCluster.Of(3);
         var leader = cluster.Elect(1);
