@@ -28,7 +28,7 @@ internal ref struct QueryCost(KeyIndexRoot index, long revision)
     private bool TryAdd(TxnFields txn)
     {
         foreach (ref readonly var compare in txn.Compares)
-            if (!TryAdd(compare.Interval, limit: 0))
+            if (!TryAdd(compare.Interval, limit: 0, readsValues: true))
                 return false;
         return TryAdd(txn.Success) && TryAdd(txn.Failure);
     }
@@ -53,15 +53,17 @@ internal ref struct QueryCost(KeyIndexRoot index, long revision)
     {
         // A read of an old revision also visits deleted keys and newer versions, which the index does not count.
         if (range.Revision > 0 && range.Revision < revision) return false;
-        return TryAdd(range.Interval, range.IsInKeyOrder ? range.Limit : 0);
+        if (range.CountOnly && range.IsInKeyOrder) return true;
+        var readsValues = !range.KeysOnly || range.SortTarget == SortTarget.Value;
+        return TryAdd(range.Interval, range.IsInKeyOrder ? range.Limit : 0, readsValues);
     }
 
-    private bool TryAdd(KeyInterval interval, long limit)
+    private bool TryAdd(KeyInterval interval, long limit, bool readsValues)
     {
         var visited = 0;
         foreach (var slot in index.Scan(interval))
         {
-            _bytes += slot.Key.Length + slot.Newest.Value.Length;
+            _bytes += slot.Key.Length + (readsValues ? slot.Newest.Value.Length : 0);
             if (++_keys > MaxCheapKeys || _bytes > MaxCheapBytes) return false;
             if (++visited == limit) break;
         }

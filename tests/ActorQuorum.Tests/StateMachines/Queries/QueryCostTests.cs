@@ -18,6 +18,7 @@ public sealed class QueryCostTests
     [Theory]
     [InlineData("""{ }""", true)]
     [InlineData("""{ "limit": 10 }""", false)]
+    [InlineData("""{ "count_only": true }""", false)]
     [InlineData("""{ "limit": 10, "sort_target": "MOD" }""", true)]
     [InlineData("""{ "limit": 10, "revision": 2 }""", true)]
     public void A_range_over_many_keys_is_cheap_only_if_it_can_stop_early(string options, bool isExpensive) =>
@@ -31,7 +32,16 @@ public sealed class QueryCostTests
         IsExpensive(Do(twoHundredKeys)).ShouldBeFalse();
         IsExpensive(Do(twoHundredKeys, Else(twoHundredKeys))).ShouldBeTrue();
         IsExpensive(Txn([Version("k", Compare.Types.CompareResult.Equal, 1, "l")], [])).ShouldBeTrue();
-        IsExpensive(Do(Get("large"))).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Large_values_count_only_if_they_are_read()
+    {
+        var get = Get("large");
+        IsExpensive(Do(get)).ShouldBeTrue();
+
+        get.RequestRange.KeysOnly = true;
+        IsExpensive(Do(get)).ShouldBeFalse();
     }
 
     [Fact]
