@@ -85,7 +85,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        AnswerAsync(() => _store.Apply(++_index, command), cancellationToken);
+        AnswerAsync(() => Apply(command), cancellationToken);
 
     public Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
@@ -178,5 +178,12 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
             Requests++;
             return answer();
         }
+    }
+
+    private CommandResult Apply(ReadOnlyMemory<byte> command)
+    {
+        var result = _store.Apply(++_index, command);
+        _store.Announce();
+        return result;
     }
 }

@@ -102,6 +102,17 @@ internal sealed class WireClient(string address, SslClientAuthenticationOptions?
         return await response.Content.ReadAsStreamAsync();
     }
 
+    /// <summary>Reads the next message of a response stream.</summary>
+    public static async Task<T> ReadAsync<T>(Stream answers, MessageParser<T> parser)
+        where T : IMessage<T>
+    {
+        var header = new byte[5];
+        await answers.ReadExactlyAsync(header).AsTask().InTime();
+        var message = new byte[BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(1))];
+        await answers.ReadExactlyAsync(message).AsTask().InTime();
+        return parser.ParseFrom(message);
+    }
+
     public void Dispose() => _http.Dispose();
 
     private static string? Find(HttpResponseMessage response, string name) =>

@@ -25,7 +25,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
         var sizeBytes = writer.UnflushedBytes + rest.Length;
         if (sizeBytes <= MemoryBudget.SmallBytes)
         {
-            await writer.WriteAsync(rest, context.RequestAborted);
+            await FlushAsync(writer, rest, context.RequestAborted);
             return;
         }
 
@@ -38,7 +38,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
             {
                 var chunk = rest[..Math.Min(ChunkBytes, rest.Length)];
                 rest = rest[chunk.Length..];
-                written = await (chunk.IsEmpty ? writer.FlushAsync(cancellation.Token) : writer.WriteAsync(chunk, cancellation.Token));
+                written = await FlushAsync(writer, chunk, cancellation.Token);
                 timeout.CancelAfter(Timeout);
             }
             while (!rest.IsEmpty && !written.IsCompleted && !written.IsCanceled);
@@ -58,4 +58,8 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
             log.LogWarning("disconnected {Client}:{Port}: {Reason}", connection.RemoteIpAddress, connection.RemotePort, stalled.Message);
         context.Abort();
     }
+
+    // Kestrel flushes after a write, unless the write is empty.
+    private static ValueTask<FlushResult> FlushAsync(PipeWriter writer, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) =>
+        bytes.IsEmpty ? writer.FlushAsync(cancellationToken) : writer.WriteAsync(bytes, cancellationToken);
 }

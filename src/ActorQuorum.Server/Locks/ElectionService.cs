@@ -110,7 +110,7 @@ internal sealed class ElectionService(
     private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         using var reservation = memory.Take(response.CalculateSize(), context, Refusal.NoMemory);
-        await responseStream.WriteAsync(response, context.CancellationToken);
+        await responseStream.WriteAsync(response);
         await clients.WriteAsync(context.GetHttpContext(), rest: default);
     }
 

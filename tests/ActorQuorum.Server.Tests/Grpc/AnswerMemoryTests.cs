@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using ActorQuorum.Configuration;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
@@ -108,8 +107,8 @@ public sealed class AnswerMemoryTests
         await using var rig = await OpenAsync();
         var request = new WatchRequest { CreateRequest = new() { Key = s_key, StartRevision = 2 } };
         await using var answers = await rig.Client.OpenAsync(ServerRig.Watch, request);
-        (await ReadAsync(answers)).Created.ShouldBeTrue();
-        (await ReadAsync(answers)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
+        (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Created.ShouldBeTrue();
+        (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
         await Eventually.ShouldBeAsync(
             () => rig.Server.Budget.TakenBytes < 2 * MemoryBudget.CallBytes, "only the stream and its watch need memory");
     }
@@ -126,15 +125,6 @@ public sealed class AnswerMemoryTests
         var call = new GatewayCallContext(new DefaultHttpContext(), ServerRig.Range, DateTime.MaxValue, CancellationToken.None);
         var refused = Should.Throw<RpcException>(() => new AnswerMemory(budget).Reserve(sizeBytes, call, Refusal.AnswerLost));
         ((int)refused.StatusCode, refused.Status.Detail, budget.TakenBytes).ShouldBe((code, error, 0));
-    }
-
-    private static async Task<WatchResponse> ReadAsync(Stream answers)
-    {
-        var header = new byte[5];
-        await answers.ReadExactlyAsync(header).AsTask().InTime();
-        var message = new byte[BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(1))];
-        await answers.ReadExactlyAsync(message).AsTask().InTime();
-        return WatchResponse.Parser.ParseFrom(message);
     }
 
     private async Task<ServerRig> OpenAsync()
