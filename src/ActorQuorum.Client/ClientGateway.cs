@@ -186,6 +186,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     private static string FormatMessage(QuorumError error, CallFailedException e) => error switch
     {
+        QuorumError.NoLeader when e.IsTlsError => $"cannot connect: {e.Message}.",
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
         QuorumError.OutcomeUnknown => $"outcome unknown: {e.Address}: {e.Message}. The write may take effect, now or later.",

@@ -125,6 +125,7 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
 
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {
+        CallFailure.NoQuorum when e.IsTlsError => new(ExitCode.NoQuorum, $"cannot connect: {e.Message}.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",

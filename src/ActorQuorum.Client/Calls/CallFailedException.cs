@@ -38,5 +38,8 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// <summary>The address of the endpoint that failed, or null if all endpoints failed.</summary>
     public string? Address { get; init; }
 
+    /// <summary>Whether the TLS settings of client and server probably do not match.</summary>
+    public bool IsTlsError { get; init; }
+
     public Status? Status => (InnerException as RpcException)?.Status;
 }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Grpc.Core;
 using Grpc.Net.Client;
 
@@ -134,7 +135,7 @@ internal sealed class Endpoint : IDisposable
     public CallFailedException TranslateException(RpcException e) => e.Status switch
     {
         { DebugException: { } error } => FindConnectFailure(error) is { } cause
-            ? CreateException(CallFailure.NotSent, cause.Message, e)
+            ? new(CallFailure.NotSent, cause.Message, e) { Address = Address, IsTlsError = cause.IsTlsError }
             : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
         { StatusCode: StatusCode.Unavailable } status when NotTakenMessages.Contains(status.Detail) =>
             CreateException(CallFailure.NotTaken, status.Detail, e),
@@ -150,9 +151,12 @@ internal sealed class Endpoint : IDisposable
     private CallFailedException CreateException(CallFailure failure, string message, RpcException e) =>
         new(failure, message, e) { Address = Address };
 
-    private string RefusalText => _tls is null
-        ? $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}"
-        : $"it closed the connection. If it requires a client certificate, specify {_names.Certificate} and {_names.Key}";
+    private string RefusalText => _tls switch
+    {
+        null => $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}",
+        { HasCertificate: true } => $"it closed the connection. It may have rejected {_names.Certificate}: see the node's log",
+        _ => $"it closed the connection. If it requires a client certificate, specify {_names.Certificate} and {_names.Key}",
+    };
 
     private static string GetMessage(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
 
@@ -174,7 +178,8 @@ internal sealed class Endpoint : IDisposable
         {
             socket.Dispose();
             throw new NotConnectedException(
-                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message, e);
+                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message, e,
+                isTlsError: e.InnerException is AuthenticationException);
         }
     }
 
@@ -186,11 +191,14 @@ internal sealed class Endpoint : IDisposable
             if (e is NotConnectedException found) return found;
             if (e is HttpProtocolException { ErrorCode: InadequateSecurity }
                 || e.Message.StartsWith(NotEstablished, StringComparison.Ordinal))
-                return new(RefusalText, e);
+                return new(RefusalText, e, isTlsError: true);
         }
 
         return null;
     }
 
-    private sealed class NotConnectedException(string message, Exception cause) : IOException(message, cause);
+    private sealed class NotConnectedException(string message, Exception cause, bool isTlsError) : IOException(message, cause)
+    {
+        public bool IsTlsError => isTlsError;
+    }
 }

@@ -49,7 +49,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         var useLongTimeout = false;
         var leaderless = new Queue<Endpoint>();
         var isLastPass = false;
-        var reasons = new List<string>();
+        var failures = new List<CallFailedException>();
         CallFailedException? refusal = null;
         while (true)
         {
@@ -63,13 +63,13 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
             if (endpoint != recentlyUsed && !isLastPass
                 && await ProbeAsync(endpoint, Remaining(), useLongTimeout, cancellationToken).ConfigureAwait(false)
-                    is (var result, var reason)
+                    is (var result, var failure)
                 && result != ProbeResult.Ready)
             {
                 // A node without a leader holds a request until it finds one, so it is tried last.
                 if (result == ProbeResult.Leaderless) leaderless.Enqueue(endpoint);
                 else if (result == ProbeResult.TimedOut && !useLongTimeout) (late ??= new()).Enqueue(endpoint);
-                else reasons.Add($"{endpoint.Address}: {reason}");
+                else failures.Add(failure!);
                 continue;
             }
 
@@ -82,7 +82,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             catch (CallFailedException e) when (CanTryAnother(e.Failure, isWrite))
             {
                 Demote(endpoint);
-                reasons.Add($"{endpoint.Address}: {e.Message}");
+                failures.Add(e);
                 if (e.Failure == CallFailure.WrongEndpoint) refusal ??= e;
             }
             catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Refused })
@@ -92,7 +92,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
         }
 
-        throw refusal ?? new CallFailedException(CallFailure.NoQuorum, string.Join("; ", reasons));
+        throw refusal ?? Combine(failures);
 
         TimeSpan Remaining() => timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
@@ -136,6 +136,12 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         if (_preferred == endpoint) _preferred = null;
     }
 
+    private static CallFailedException Combine(List<CallFailedException> failures) =>
+        new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))
+        {
+            IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
+        };
+
     private static bool CanTryAnother(CallFailure failure, bool isWrite) => failure switch
     {
         CallFailure.NotSent or CallFailure.NotTaken or CallFailure.WrongEndpoint => true,
@@ -144,24 +150,24 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     };
 
     /// <summary>Asks an endpoint for its status, because a paused node (SIGSTOP, a stuck disk) still accepts connections.</summary>
-    private async Task<(ProbeResult Result, string Reason)> ProbeAsync(
+    private async Task<(ProbeResult Result, CallFailedException? Failure)> ProbeAsync(
         Endpoint endpoint, TimeSpan timeLeft, bool useLongTimeout, CancellationToken cancellationToken)
     {
         // Skip the probe if there is no other endpoint to fail over to.
-        if (endpoints.Count == 1) return (ProbeResult.Ready, "");
+        if (endpoints.Count == 1) return (ProbeResult.Ready, null);
         try
         {
             var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).ConfigureAwait(false);
-            return (status.Leader == 0 ? ProbeResult.Leaderless : ProbeResult.Ready, "");
+            return (status.Leader == 0 ? ProbeResult.Leaderless : ProbeResult.Ready, null);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
         {
             Demote(endpoint);
-            return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e.Message);
+            return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
         }
         catch (CallFailedException)
         {
-            return (ProbeResult.Ready, "");
+            return (ProbeResult.Ready, null);
         }
         catch (OperationCanceledException)
         {

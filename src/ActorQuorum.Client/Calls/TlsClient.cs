@@ -22,6 +22,8 @@ internal sealed class TlsClient
     private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? certificate, TlsSettingNames names) =>
         (_trust, _certificate, _names) = (trust, certificate, names);
 
+    public bool HasCertificate => _certificate is not null;
+
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
 
@@ -92,7 +94,9 @@ internal sealed class TlsClient
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 certificate, chain, "its certificate is not valid for server authentication",
-                $"its certificate is not signed by a trusted CA: specify the certificate authority with {_names.Authority}")
+                _trust is null
+                    ? $"its certificate is not signed by a trusted CA: specify the certificate authority with {_names.Authority}"
+                    : $"its certificate is not signed by a trusted CA: check that {_names.Authority} is the CA of this cluster")
             : $"its certificate is not for {host}, but for {string.Join(", ", GetHosts(certificate))}";
     }
 

@@ -84,11 +84,11 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         var foreign = Path.Combine(cluster.Folder, "foreign");
         (await CliProcess.RunAsync("certs", "--dir", foreign)).ExitCode.ShouldBe(0);
         (await ConnectAsync("put", "e", "1", "--endpoints", node, "--cacert", Path.Combine(foreign, "ca.crt"))).Errors
-            .ShouldContain("its certificate is not signed by a trusted CA");
+            .ShouldStartWith($"aq: cannot connect: {node}: its certificate is not signed by a trusted CA: check that --cacert");
         var refused = await ConnectAsync(
             "put", "e", "1", "--endpoints", node, "--cacert", cluster.File("ca.crt"),
             "--cert", Path.Combine(foreign, "user-root.crt"), "--key", Path.Combine(foreign, "user-root.key"));
-        refused.Errors.ShouldContain("If it requires a client certificate, specify --cert and --key");
+        refused.Errors.ShouldStartWith($"aq: cannot connect: {node}: it closed the connection. It may have rejected --cert");
         refused.ExitCode.ShouldBe(3);
         (await CliProcess.RunAsync("get", "e", "--endpoints", node, "--cacert", "no.crt")).Errors
             .ShouldContain("--cacert cannot be read from no.crt");
