@@ -140,7 +140,11 @@ internal sealed partial class RemotePeers
         return isAnyDisconnected;
     }
 
-    private static string GetReason(Exception cause) => PeerGate.Sanitize(cause.GetBaseException().Message).TrimEnd('.');
+    private static string GetReason(Exception cause) => cause.GetBaseException() switch
+    {
+        OperationCanceledException => "it did not answer in time",
+        var root => PeerGate.Sanitize(root.Message).TrimEnd('.'),
+    };
 
     private static string Format(Address address) => $"{address.Host}:{address.Port}";
 
