@@ -28,6 +28,11 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
         {
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],
         },
+        new("request numbers reused after a restart",
+            new Edit("src/ActorQuorum/Actors/Requests/PendingRequests.cs", "(long)(seed >> UnusedIdBits)", "0"))
+        {
+            FirstSeed = 2291, Nodes = 3, Seconds = 15, Faults = ["Crash", "Reordering", "Pause"],
+        },
         new("second formation founded before discovery completes",
             new Edit(Votes, "(VotesInFormation || _now - _startedAt", "(HasFormation || _now - _startedAt"))
         {
