@@ -95,12 +95,15 @@ public static class NodeOptionsReader
     /// <summary>Returns the position of the file's <c>actorquorum</c> object, for errors about missing keys.</summary>
     private static Origin GetRootOrigin(ObjectNode file, string path)
     {
-        if (file.Fields.TryGetValue(ReferenceConfiguration.RootKey, out var assignments)) return assignments[^1].KeyOrigin;
-        var nearest = file.Fields.FirstOrDefault(f => Spelling.Nearest(f.Key, [ReferenceConfiguration.RootKey]) is not null);
-        throw nearest.Key is null
-            ? new Origin(path, 1).Error(
-                $"the object '{ReferenceConfiguration.RootKey}' is missing: write the node's settings as {RootSyntax}.")
-            : nearest.Value[0].KeyOrigin.Error($"unknown key '{nearest.Key}'; did you mean '{ReferenceConfiguration.RootKey}'?");
+        const string Root = ReferenceConfiguration.RootKey;
+
+        // Other root keys are ignored, so a typo would silently drop a setting.
+        foreach (var (key, values) in file.Fields)
+            if (key != Root && Spelling.Nearest(key, [Root]) is not null)
+                throw values[0].KeyOrigin.Error($"unknown key '{key}'; did you mean '{Root}'?");
+        return file.Fields.TryGetValue(Root, out var assignments)
+            ? assignments[^1].KeyOrigin
+            : throw new Origin(path, 1).Error($"the object '{Root}' is missing: write the node's settings as {RootSyntax}.");
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal static class NodeSystem
 
     /// <summary>Creates the system and listens for peers.</summary>
     /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
-    /// <exception cref="InvalidOperationException">The <c>akka { }</c> section contains an unsupported value.</exception>
+    /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
     public static ActorSystem Create(NodeSystemOptions options)
     {
         var settings = NodeSystemSettings.Create(options);
@@ -38,8 +38,7 @@ internal static class NodeSystem
             if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
                 throw new IOException(bindError.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
-            throw new InvalidOperationException(
-                $"The node's actor system cannot start: {reason}. Check the akka section of the configuration file.", cause);
+            throw NodeSystemCheck.CreateError($"the node's actor system cannot start: {reason}.", cause);
         }
     }
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using Akka.Configuration;
+using ConfigurationException = ActorQuorum.Configuration.ConfigurationException;
 
 namespace ActorQuorum.Hosting;
 
@@ -8,6 +9,8 @@ namespace ActorQuorum.Hosting;
 /// </summary>
 internal static class NodeSystemCheck
 {
+    private const string DotNetty = "akka.remote.dot-netty.tcp";
+
     private static readonly string[] FixedSettings =
     [
         "akka.actor.provider", "akka.stdout-logger-class", "akka.remote.untrusted-mode", "akka.remote.trusted-selection-paths",
@@ -17,17 +20,25 @@ internal static class NodeSystemCheck
         "akka.actor.serializers.primitive", "akka.actor.serializers.akka-system-msg",
     ];
 
+    /// <summary>The error has no file or line, because Akka's settings do not record their origin.</summary>
+    public static ConfigurationException CreateError(string problem, Exception? cause = null) =>
+        new("the akka section", line: 0, problem, cause);
+
     public static void Check(Config settings, LimitOptions limits)
     {
         foreach (var path in FixedSettings)
         {
             var (actual, expected) = (settings.GetValue(path).ToString(), NodeSystemSettings.Defaults.GetValue(path).ToString());
             if (actual == expected) continue;
-            throw new InvalidOperationException($"{path} must be {expected}, but is {actual}: remove it from the akka section.");
+            throw CreateError($"{path} must be {expected}, but is {actual}: remove this setting.");
         }
 
         if (settings.GetBoolean("akka.actor.serialize-messages"))
-            throw new InvalidOperationException("akka.actor.serialize-messages must be off: messages inside a node have no serializer.");
+            throw CreateError("akka.actor.serialize-messages must be off: messages inside a node have no serializer.");
+
+        // Akka.NET users know this setting. Ignoring it would leave the connections unencrypted.
+        if (settings.GetBoolean($"{DotNetty}.enable-ssl") && !settings.GetStringList("akka.remote.enabled-transports").Contains(DotNetty))
+            throw CreateError($"{DotNetty}.enable-ssl has no effect, because nodes do not use DotNetty: set akka.remote.socket.tls.");
 
         var neededBytes = (long)limits.FrameSizeBytes + NodeSystemSettings.EnvelopeBytes;
         foreach (var transport in settings.GetStringList("akka.remote.enabled-transports", []))
@@ -35,7 +46,7 @@ internal static class NodeSystemCheck
             // Akka drops larger messages. A transport without this setting has no limit.
             var path = $"{transport}.maximum-frame-size";
             if (!settings.HasPath(path) || settings.GetByteSize(path) >= neededBytes) continue;
-            throw new InvalidOperationException(
+            throw CreateError(
                 $"{path} must be at least {neededBytes} bytes: limits.frame-size and {NodeSystemSettings.EnvelopeBytes} for the envelope.");
         }
     }

@@ -91,6 +91,20 @@ public sealed class RefusedStartTests : IAsyncLifetime
         node.Output.ShouldContain("Peers do not use TLS");
     }
 
+    [Theory]
+    [InlineData("akka.loglevel = LOUD", "LOUD")]
+    [InlineData("akka.actor.provider = cluster", "must be remote")]
+    [InlineData("akka.remote.socket.tls.certificate.path = n1.crt", "TLS is off")]
+    [InlineData("akka.remote.dot-netty.tcp.enable-ssl = true", "set akka.remote.socket.tls")]
+    [InlineData("actorquorum.akka.loglevel = INFO", "move it to the top level")]
+    [InlineData("actorqourum.server.tls.client-certificates = required", "did you mean 'actorquorum'?")]
+    public async Task A_wrong_or_misplaced_setting_is_reported_in_one_line(string setting, string expectedError)
+    {
+        var config = Path.Combine(Cluster.Folder, "wrong.conf");
+        await File.WriteAllTextAsync(config, RealCluster.NodeConfig("n1", Node.DataDirectory) + setting);
+        await AssertStartFailsAsync(expectedError, config, exitCode: 2);
+    }
+
     private async Task StartAndStopAsync(bool stop = true)
     {
         await Cluster.StartAsync();
@@ -101,10 +115,10 @@ public sealed class RefusedStartTests : IAsyncLifetime
         (await Node.Process.WaitForExitAsync()).ShouldBe(0);
     }
 
-    private async Task AssertStartFailsAsync(string expectedError, string? config = null)
+    private async Task AssertStartFailsAsync(string expectedError, string? config = null, int exitCode = 1)
     {
         var run = await CliProcess.RunAsync("run", "-c", config ?? Node.ConfigFile);
-        run.ExitCode.ShouldBe(1, run.ToString());
+        run.ExitCode.ShouldBe(exitCode, run.ToString());
         run.Errors.ShouldStartWith("aq: ");
         run.Errors.ShouldContain(expectedError);
         run.Errors.ShouldNotContain("\n");

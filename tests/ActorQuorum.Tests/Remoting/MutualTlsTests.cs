@@ -169,7 +169,7 @@ public sealed class MutualTlsTests : IDisposable
         await using var systems = new NodeSystems();
         using var authority = Certificates.Authority("ours");
         var settings = $"{_certificates.Settings(authority)}akka.remote.socket.tls.{setting}";
-        Should.Throw<InvalidOperationException>(() => systems.Create(settings)).Message.ShouldContain(problem);
+        Should.Throw<ActorQuorum.Configuration.ConfigurationException>(() => systems.Create(settings)).Message.ShouldContain(problem);
     }
 
     /// <summary>Connects without Akka, and waits until the member closes the connection.</summary>

@@ -41,6 +41,7 @@ internal static class UnknownKeyCheck
 
     private static string FormatError(string full, string path, IEnumerable<string> siblings, IReadOnlyList<string> known)
     {
+        if (full == "akka") return $"the akka section is inside {ReferenceConfiguration.RootKey}: move it to the top level.";
         var section = path.Length == 0 ? ReferenceConfiguration.RootKey : path;
         return Spelling.Nearest(full, known) is { } nearest
             ? $"unknown key '{full}'; did you mean '{nearest}'?"

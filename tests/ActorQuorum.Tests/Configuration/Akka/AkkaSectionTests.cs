@@ -79,7 +79,7 @@ public sealed class AkkaSectionTests : IDisposable
     [InlineData("akka.actor.serialize-messages = on", "akka.actor.serialize-messages must be off")]
     [InlineData("akka.remote.socket.maximum-frame-size = 1MiB", "akka.remote.socket.maximum-frame-size must be at least 8454144 bytes")]
     public void A_setting_that_would_break_the_node_is_refused(string text, string problem) =>
-        Should.Throw<InvalidOperationException>(() => NodeSystem.Create(Options(Load(text)))).Message.ShouldContain(problem);
+        Should.Throw<ConfigurationException>(() => NodeSystem.Create(Options(Load(text)))).Message.ShouldContain(problem);
 
     private static Config CreateSystemConfig(Config section) => NodeSystemSettings.Create(Options(section));
 
