@@ -43,7 +43,9 @@ public abstract class PageRunTests(ITestOutputHelper output)
     {
         List<string> steps = [];
         Dictionary<string, int> counts = [];
-        foreach (var block in page.Blocks)
+
+        // A snippet that is copied from a test runs as part of that test.
+        foreach (var block in page.Blocks.Where(block => block.Source.Length == 0))
         {
             counts[block.Language] = counts.GetValueOrDefault(block.Language) + 1;
             var name = $"{block.Language}-{counts[block.Language]}";
