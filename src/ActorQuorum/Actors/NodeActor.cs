@@ -194,8 +194,8 @@ internal sealed partial class NodeActor(
     }
 
     /// <summary>
-    /// Starts the next slice after the other actors have run. A heartbeat passes through several of Akka.Remote's actors, and would
-    /// otherwise wait for a slice at each of them.
+    /// Resumes applying entries after the other actors have run. A heartbeat passes through several Akka.Remote actors, and would
+    /// otherwise wait for the StorageActor at each step.
     /// </summary>
     private void ResumeApplying()
     {

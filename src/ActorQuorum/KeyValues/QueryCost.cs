@@ -4,10 +4,10 @@ using ActorQuorum.KeyValues.Transactions;
 
 namespace ActorQuorum.KeyValues;
 
-/// <summary>Estimates whether a query visits many keys or copies much data. The estimate stops as soon as it reaches a limit.</summary>
+/// <summary>Estimates whether a query visits many keys or copies a lot of data. The scan stops at the first limit it reaches.</summary>
 internal ref struct QueryCost(KeyIndexRoot index, long revision)
 {
-    public const int MaxCheapKeys = 256;
+    private const int MaxCheapKeys = 256;
     public const int MaxCheapBytes = 256 << 10;
 
     private int _keys;
@@ -25,6 +25,7 @@ internal ref struct QueryCost(KeyIndexRoot index, long revision)
     // The most common query needs no estimate, because the request limit also limits the size of a value.
     private static bool IsPlainGet(in RangeFields range) => range.Interval.IsSingle && range.Revision <= 0;
 
+    // Each TryAdd method adds to the totals, and returns false once the query is known to be expensive.
     private bool TryAdd(TxnFields txn)
     {
         foreach (ref readonly var compare in txn.Compares)

@@ -44,7 +44,7 @@ internal static class RangeAnswer
         return KeyValueAnswer.Range(selected, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
     }
 
-    /// <summary>Collects the requested keys in order, plus at least one more if the limit omits any.</summary>
+    /// <summary>Collects the requested keys in order. If more keys match than the limit allows, the list exceeds the limit.</summary>
     /// <returns>The number of keys in the interval.</returns>
     private static int Collect(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
     {
@@ -64,7 +64,7 @@ internal static class RangeAnswer
             found.Add(slot);
             if (found.Count / 2 < needed) continue;
 
-            // Drop the keys that can no longer be in the answer, so that the memory depends on the limit, not on the store.
+            // Drop the keys that can no longer be in the answer, so that the list never exceeds twice the needed size.
             found.Sort(order!);
             found.RemoveRange(needed, found.Count - needed);
         }
