@@ -104,8 +104,9 @@ internal sealed class CliProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    public Task WaitForOutputAsync(string text) => Eventually.HoldsAsync(
-        $"prints \"{text}\"", () => (Output + Errors).Contains(text, StringComparison.Ordinal), ToString);
+    public bool HasPrinted(string text) => (Output + Errors).Contains(text, StringComparison.Ordinal);
+
+    public Task WaitForOutputAsync(string text) => Eventually.HoldsAsync($"prints \"{text}\"", () => HasPrinted(text), ToString);
 
     public override string ToString() =>
         $"Process {_id} {(_process.HasExited ? $"exited with code {_process.ExitCode}" : "is running")}. "

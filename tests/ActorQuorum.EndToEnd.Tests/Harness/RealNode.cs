@@ -14,6 +14,7 @@ internal sealed class RealNode : IAsyncDisposable
 
     // Recreated on each start, because the previous client's connection died with the previous process.
     private Endpoint? _client;
+    private CliProcess? _started;
 
     public required string Name { get; init; }
 
@@ -44,6 +45,15 @@ internal sealed class RealNode : IAsyncDisposable
         _client = new Endpoint(ClientAddress, tls: Tls);
         string[] arguments = ["run", "-c", ConfigFile, .. options];
         return Process = OpenFiles is { } files ? CliProcess.StartLimited(files, arguments) : CliProcess.Start(HeapBytes, arguments);
+    }
+
+    /// <summary>Waits until the client port is open or the process has exited. A node can vote before it serves clients.</summary>
+    public async Task WaitForStartupAsync()
+    {
+        if (Process is not { } process || process == _started) return;
+        await Eventually.HoldsAsync(
+            $"{Name} serves clients", () => process.HasExited || process.HasPrinted("serving clients"), process.ToString);
+        _started = process;
     }
 
     public async Task KillAsync()
@@ -96,6 +106,9 @@ internal sealed class RealNode : IAsyncDisposable
             await process.DisposeAsync();
     }
 
-    private Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
-        (_client ?? throw new InvalidOperationException($"{Name} was never started")).CallAsync(start, CallTimeout);
+    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
+    {
+        await WaitForStartupAsync();
+        return await (_client ?? throw new InvalidOperationException($"{Name} was never started")).CallAsync(start, CallTimeout);
+    }
 }

@@ -34,8 +34,8 @@ public sealed class DisasterTests
         await other.KillAsync();
         other.Start("--join", survivor.ClientAddress);
         await WaitForVotersAsync(cluster, survivor, 2);
-        (await other.GetAsync("before", serializable: true)).ShouldBe("1");
         (await other.GetAsync("alone")).ShouldBe("1");
+        (await other.GetAsync("before", serializable: true)).ShouldBe("1");
 
         // Writes need both voters. The restarted node does not need --join again.
         await other.KillAsync();
