@@ -42,8 +42,23 @@ internal static class ClientAddress
         }
     }
 
+    /// <exception cref="IOException">The address is in use or not on this machine.</exception>
+    public static async Task CheckFreeAsync(string kind, string address)
+    {
+        var endPoint = await ResolveAsync(address, CancellationToken.None);
+        try
+        {
+            using var probe = new TcpListener(endPoint);
+            probe.Start();
+        }
+        catch (SocketException cause)
+        {
+            throw CannotListen(kind, address, cause);
+        }
+    }
+
     public static IOException CannotListen(string kind, string address, Exception cause) =>
-        cause.InnerException is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
+        (cause.InnerException ?? cause) is AddressInUseException or SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse }
             ? new IOException(
                 $"The {kind} {address} is in use: another program is listening on it. Stop it, or configure a different {kind}.", cause)
             : new IOException($"Cannot listen on the {kind} {address}: {cause.Message} Use one of this machine's addresses.", cause);

@@ -7,6 +7,7 @@ using ActorQuorum.Server.Listening;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server;
@@ -86,6 +87,17 @@ public sealed class EtcdServer : IAsyncDisposable
     public static Task<EtcdServer> StartAsync(
         IQuorumNode node, string clientAddress, LimitOptions limits, ILoggerFactory loggers, CancellationToken cancellationToken) =>
         StartAsync(node, clientAddress, limits, new MetricsOptions(), new ServerOptions(), loggers, TimeProvider.System, cancellationToken);
+
+    /// <summary>Checks that a server could start with these settings, without starting one.</summary>
+    /// <exception cref="IOException">An address is in use or not on this machine, or a certificate cannot be used.</exception>
+    internal static async Task CheckAsync(NodeOptions options)
+    {
+        var self = options.Members.Single(member => member.Name == options.Name);
+        if (self.ClientAddress.Length > 0) await ClientAddress.CheckFreeAsync("client address", self.ClientAddress);
+        if (options.Server.AdminAddress is { } admin) await ClientAddress.CheckFreeAsync("admin address", admin);
+        var (log, time) = (NullLogger.Instance, TimeProvider.System);
+        if (options.Server.Tls is { } tls) _ = new ClientTls(tls, new(log, time), log, time);
+    }
 
     /// <summary>Serves a node with a clock that tests can control.</summary>
     internal static async Task<EtcdServer> StartAsync(

@@ -32,6 +32,8 @@ internal sealed class NodeProcess : IAsyncDisposable
         Func<CancellationToken, Task<QuorumNode>> startNode,
         CancellationToken cancellationToken)
     {
+        // A joining node can become a voter before its server starts. If it then exited, a cluster of two would lose its quorum.
+        if (options.Join is not null) await EtcdServer.CheckAsync(options);
         var self = options.Members.Single(member => member.Name == options.Name);
         var node = await startNode(cancellationToken);
         try

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
@@ -36,6 +38,25 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     {
         var newcomer = Cluster.CreateNewcomer("another");
         await AssertJoinFailsAsync(newcomer, Founder.ClientAddress, 1, "does not have the configured name \"another\"");
+    }
+
+    [Theory]
+    [InlineData(false, "is in use")]
+    [InlineData(true, "broken.pem")]
+    public async Task A_node_that_cannot_serve_clients_does_not_join(bool hasBrokenCertificate, string error)
+    {
+        var newcomer = Cluster.CreateNewcomer();
+        (await CliProcess.RunAsync("member", "add", $"n2={newcomer.PeerAddress}", "--endpoints", Founder.ClientAddress))
+            .ExitCode.ShouldBe(0);
+        using var otherProgram = new TcpListener(IPEndPoint.Parse(newcomer.ClientAddress));
+        var file = Path.Combine(Cluster.Folder, "broken.pem");
+        await File.WriteAllTextAsync(file, "not a certificate");
+        if (hasBrokenCertificate)
+            await File.AppendAllTextAsync(newcomer.ConfigFile, $"actorquorum.server.tls {{ certificate = \"{file}\", key = \"{file}\" }}");
+        else
+            otherProgram.Start();
+
+        await AssertJoinFailsAsync(newcomer, Founder.ClientAddress, 1, error);
     }
 
     [Fact]
