@@ -44,6 +44,7 @@ internal sealed class ServerServices : IDisposable
     {
         var access = new CallAccess(node, time, admin, log);
         Clients = new SlowClientGuard(time, log);
+        Streams = new(budget, access);
         _interceptor = new CallInterceptor(access, Clients, log);
         Methods = new GatewayMethods(_interceptor);
         var memory = new AnswerMemory(budget);
@@ -69,6 +70,8 @@ internal sealed class ServerServices : IDisposable
     }
 
     public SlowClientGuard Clients { get; }
+
+    public StreamBudgets Streams { get; }
 
     public GatewayMethods Methods { get; }
 

@@ -74,6 +74,15 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     /// <exception cref="RpcException">The token is invalid.</exception>
     public Caller GetCaller(ServerCallContext context) => GetCaller(State, context);
 
+    /// <summary>Whether authentication is enabled and the request has neither a valid token nor a user's certificate.</summary>
+    public bool NeedsLogin(HttpContext http)
+    {
+        var auth = State;
+        if (!auth.IsEnabled) return false;
+        if (FindToken(http.Request.Headers) is { } token) return Tokens.Find(auth, token) is null;
+        return http.Features.Get<CertificateUser>() is not { } certificate || !auth.Users.ContainsKey(certificate.Name);
+    }
+
     /// <summary>Checks a call before it reaches its service.</summary>
     /// <param name="request">The message, or null for a stream of messages.</param>
     /// <param name="context">The call.</param>
@@ -180,8 +189,10 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         headers.TryGetValue("token", out var token)
         || headers.TryGetValue("authorization", out token)
         || headers.TryGetValue("grpc-metadata-token", out token)
-            ? token.ToString()
+            ? RemoveScheme(token.ToString())
             : null;
+
+    private static string RemoveScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
 
     private void CheckAdministration(AuthState auth, ServerCallContext context)
     {
@@ -199,7 +210,6 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         // Read the raw HTTP headers, because context.RequestHeaders throws if any header name is not a valid gRPC metadata key.
         var http = context.GetHttpContext();
         if (FindToken(http.Request.Headers) is not { } token) return GetCaller(auth, http.Features.Get<CertificateUser>(), http.Connection);
-        if (token.StartsWith(Bearer, StringComparison.Ordinal)) token = token[Bearer.Length..];
         if (Tokens.Find(auth, token) is { } caller) return caller;
         if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name)) _unknownUsers.Add(name, "token", http.Connection);
         throw AuthRefusal.BadToken.ToException();

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Runtime;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
@@ -13,8 +14,8 @@ namespace ActorQuorum.Server.Gateway;
 
 /// <summary>etcd's JSON gateway. Each path maps to a gRPC method. The body contains one request, or several for a stream.</summary>
 internal sealed class JsonGateway(
-    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, SlowClientGuard clients,
-    ServerInstruments instruments, TimeProvider time)
+    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, StreamBudgets streams,
+    SlowClientGuard clients, ServerInstruments instruments, TimeProvider time)
 {
     // How much larger a JSON body may be than the gRPC message limit. Base64 adds a third, and the rest allows for field names, white
     // space and unknown fields.
@@ -61,7 +62,7 @@ internal sealed class JsonGateway(
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
-        var memory = method.IsStream ? budget.ForStreams : budget;
+        var memory = method.IsStream ? streams.Select(context) : budget;
         if (!memory.TryTake(MemoryBudget.CallBytes))
         {
             return await FailAsync(context, ErrorTable.TooManyRequests);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Runtime;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
@@ -11,7 +12,8 @@ namespace ActorQuorum.Server.Grpc;
 
 /// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
 internal sealed class GrpcMiddleware(
-    LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, SlowClientGuard clients, ServerInstruments instruments)
+    LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, StreamBudgets streams, SlowClientGuard clients,
+    ServerInstruments instruments)
 {
     private const string ContentType = "application/grpc";
     private const string StatusHeader = "grpc-status";
@@ -34,7 +36,7 @@ internal sealed class GrpcMiddleware(
     {
         var startedAt = Stopwatch.GetTimestamp();
         var isUnary = route.Method.Type == MethodType.Unary;
-        var memory = isUnary ? budget : budget.ForStreams;
+        var memory = isUnary ? budget : streams.Select(context);
         var takenBytes = 0;
         try
         {

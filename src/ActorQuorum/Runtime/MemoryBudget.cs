@@ -17,7 +17,6 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     private const int ReservedShare = 4;
     private const int ShareOfProcess = 4;
-    private const int ShareOfStreams = 4;
 
     // Arrays of this size or larger go on the large object heap. Garbage there can grow to several times the size of the live data
     // before it is collected.
@@ -40,9 +39,6 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// leave room for the copy.
     /// </summary>
     public MemoryBudget ForParts => field ??= new(limitBytes, this) { IsForParts = true };
-
-    /// <summary>The share of this budget for open streams. They can stay open forever, so they must leave room for other calls.</summary>
-    public MemoryBudget ForStreams => field ??= new(limitBytes / ShareOfStreams, this);
 
     private bool IsForParts { get; init; }
 

@@ -195,6 +195,19 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         _access.CheckRead(As("root"), more).ShouldBeNull();
     }
 
+    [Fact]
+    public async Task Anonymous_streams_leave_memory_for_the_streams_of_users()
+    {
+        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        var streams = new StreamBudgets(new(limitBytes: 160), _access);
+
+        CountAccepted(As("")).ShouldBe(10);
+        CountAccepted(Context("/", "token", "forged")).ShouldBe(0);
+        CountAccepted(As("alice")).ShouldBe(30);
+
+        int CountAccepted(ServerCallContext call) => Enumerable.Range(0, 100).Count(_ => streams.Select(call.GetHttpContext()).TryTake(1));
+    }
+
     private async Task ChangeAsync(AuthChange change) =>
         (await _node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process))).Error.ShouldBeNull();
 
