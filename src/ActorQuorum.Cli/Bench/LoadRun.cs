@@ -75,19 +75,25 @@ internal sealed class LoadRun
     {
         using var end = new CancellationTokenSource();
         var load = new RandomLoad(_plan.Keys, _plan.ReadShare);
+        var hasWarmup = _plan.Warmup > TimeSpan.Zero;
+        if (!hasWarmup) StartMeasuring();
         var running = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => Volatile.Read(ref _measureFrom), end.Token), default)));
         await ShowProgressAsync("warming up", _plan.Warmup, cancellationToken);
-        var from = Stopwatch.GetTimestamp();
-        foreach (var connection in _connections) connection.ResetCounts();
-        Volatile.Write(ref _measureFrom, from);
+        if (hasWarmup) StartMeasuring();
         await ShowProgressAsync("", _plan.Duration, cancellationToken);
         var open = OpenConnections;
         load.End();
-        var elapsed = Stopwatch.GetElapsedTime(from);
+        var elapsed = Stopwatch.GetElapsedTime(_measureFrom);
         end.CancelAfter(DrainTimeout);
         await running;
         return new(_plan, Total(), elapsed, open);
+    }
+
+    private void StartMeasuring()
+    {
+        foreach (var connection in _connections) connection.ResetCounts();
+        Volatile.Write(ref _measureFrom, Stopwatch.GetTimestamp());
     }
 
     /// <summary>Shows progress for the given duration. Ctrl-C ends the phase early and keeps the measurements so far.</summary>

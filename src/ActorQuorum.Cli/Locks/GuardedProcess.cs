@@ -23,6 +23,16 @@ internal static partial class GuardedProcess
         var start = new ProcessStartInfo(command[0], command[1..]);
         foreach (var (name, value) in environment) start.Environment[name] = value;
         using var process = new Process { StartInfo = start };
+
+        // Register the handlers first, so that a signal that arrives during the start is delivered afterwards.
+        var started = new TaskCompletionSource<Process>();
+
+        // The terminal sends Ctrl-C to all foreground processes, so forwarding it would deliver it twice.
+        var isForeground = Terminal.IsForeground();
+        using var interrupt = Forward(PosixSignal.SIGINT, isForeground ? null : Interrupt, started.Task);
+        using var quit = Forward(PosixSignal.SIGQUIT, isForeground ? null : Quit, started.Task);
+        using var hangUp = Forward(PosixSignal.SIGHUP, HangUp, started.Task);
+        using var terminate = Forward(PosixSignal.SIGTERM, Terminate, started.Task);
         try
         {
             process.Start();
@@ -32,24 +42,21 @@ internal static partial class GuardedProcess
             throw new CommandFailedException(CannotStart, $"cannot run {command[0]}: {e.Message}", e);
         }
 
-        // The terminal sends Ctrl-C to all foreground processes, so forwarding it would deliver it twice.
-        var isForeground = Terminal.IsForeground();
-        using var interrupt = Forward(PosixSignal.SIGINT, isForeground ? null : Interrupt, process);
-        using var quit = Forward(PosixSignal.SIGQUIT, isForeground ? null : Quit, process);
-        using var hangUp = Forward(PosixSignal.SIGHUP, HangUp, process);
-        using var terminate = Forward(PosixSignal.SIGTERM, Terminate, process);
+        started.SetResult(process);
         await using var terminateAtRisk = session.Lease.AtRisk.Register(() => Send(process, Terminate));
         await using var killOnLoss = session.Lease.Lost.Register(() => process.Kill(entireProcessTree: true));
         await process.WaitForExitAsync();
         return session.Lease.AtRisk.IsCancellationRequested ? throw session.CreateLostException() : process.ExitCode;
     }
 
-    private static PosixSignalRegistration Forward(PosixSignal signal, int? number, Process process) =>
+    private static PosixSignalRegistration Forward(PosixSignal signal, int? number, Task<Process> started) =>
         PosixSignalRegistration.Create(signal, context =>
         {
             context.Cancel = true;
-            if (number is { } signalNumber) Send(process, signalNumber);
+            if (number is { } signalNumber) _ = SendAsync(started, signalNumber);
         });
+
+    private static async Task SendAsync(Task<Process> started, int signal) => Send(await started, signal);
 
     private static void Send(Process process, int signal)
     {
