@@ -10,9 +10,6 @@ public sealed partial class QuorumNode : IBatchedNode
 {
     private readonly AnswerBatches _batches = new();
 
-    // At least two threads, so that a single long query does not block the others.
-    private readonly ExpensiveWork _expensiveQueries = new(Math.Max(2, Environment.ProcessorCount - 1));
-
     /// <inheritdoc/>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         ProposeAsync(command, null, cancellationToken);
@@ -33,6 +30,8 @@ public sealed partial class QuorumNode : IBatchedNode
         ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
         using var permit = Admit(command, cancellationToken);
+        if (RequestCost.NeedsEstimate(command) && await IsExpensiveAsync(command, batches, cancellationToken).ConfigureAwait(false))
+            return await ProposeExpensiveAsync(command, cancellationToken).ConfigureAwait(false);
         using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, batches, cancellationToken);
         return (await request.Task.ConfigureAwait(false)).Result!;
     }
@@ -45,19 +44,8 @@ public sealed partial class QuorumNode : IBatchedNode
         using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
         var answer = await request.Task.ConfigureAwait(false);
         if (answer.View is not { } view) return answer.Result!;
-        return view.IsExpensive(query) ? await RunExpensiveAsync(view, query, cancellationToken).ConfigureAwait(false) : view.Query(query);
-    }
-
-    private async Task<CommandResult> RunExpensiveAsync(IStateView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await _expensiveQueries.RunAsync(() => view.Query(query), _options.Limits.RequestTimeout, cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw Refused(QuorumError.Overloaded, "overloaded: too many large reads are waiting on this node; retry, or read fewer keys");
-        }
+        return view.IsExpensive(query)
+            ? await QueryExpensiveAsync(view, query, cancellationToken).ConfigureAwait(false)
+            : view.Query(query);
     }
 }

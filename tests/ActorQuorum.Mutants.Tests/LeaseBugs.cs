@@ -21,7 +21,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("lease renewed after its expiry was proposed",
             new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),
         Bug("leader does not track leases restored from a snapshot",
-            new Edit(Store, "if (_areLeasesReplaced)", "if (_leaseChanges is null)"))
+            new Edit(Store, "changes = _areLeasesReplaced", "changes = _leaseChanges is null"))
             with { Snapshots = true, Faults = ["Crash"] },
         Bug("keys not deleted when their lease expires",
             new Edit(Store,

@@ -45,7 +45,8 @@ internal sealed partial class NodeActor
     {
         if (request.Kind == RequestKind.Query && request.Consistency == Consistency.Serializable)
         {
-            tally.SerializableReads++;
+            // A query without a payload only fetches a view for a cost estimate.
+            if (!request.Payload.IsEmpty) tally.SerializableReads++;
             request.Stage = RequestStage.InStorage;
             context.Storage.Tell(new ViewRequest(0, [request.Id]));
         }

@@ -51,6 +51,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     private void RunJob()
     {
         var (write, flush, done) = _job;
+        _job = default;
         write();
         flush();
         done();

@@ -101,6 +101,9 @@ internal static class Command
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
+    public static bool IsTxn(ReadOnlyMemory<byte> command) =>
+        command.Length >= PrefixBytes && (CommandKind)command.Span[1] == CommandKind.Txn;
+
     /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
     public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
         !TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);

@@ -19,6 +19,9 @@ internal interface IStateMachine
     /// <param name="isAwaited">Whether a caller is waiting for the result. If not, the response payload may be omitted.</param>
     CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true);
 
+    /// <summary>Work for the current command that must run once, on any thread, before <see cref="Continue"/>. Usually null.</summary>
+    Action? BackgroundWork { get; }
+
     /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     CommandResult? Continue();
 
@@ -86,6 +89,12 @@ internal interface IStateView
 
     /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
     bool IsExpensive(ReadOnlyMemory<byte> query);
+
+    /// <summary>Whether a command would noticeably delay the commands after it.</summary>
+    bool IsExpensiveWrite(ReadOnlyMemory<byte> command);
+
+    /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
+    CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request);
 }
 
 /// <summary>

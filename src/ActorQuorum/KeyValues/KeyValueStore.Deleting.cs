@@ -1,7 +1,6 @@
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.KeyValues.Transactions;
 
 namespace ActorQuorum.KeyValues;
 
@@ -13,25 +12,27 @@ internal sealed partial class KeyValueStore
     // One step takes about two milliseconds.
     private const int DeletesPerStep = 2000;
 
-    private Deletion? _deletion;
+    private LongWrite? _longWrite;
 
-    /// <summary>
-    /// Set when a txn consists of a single delete: true for the success branch, false for the failure branch. Otherwise null.
-    /// </summary>
-    private bool? _txnBranch;
-
-    public CommandResult? Continue()
+    /// <summary>Starts to delete the keys and to complete the revision. Returns null if more steps are needed.</summary>
+    private CommandResult? WriteInSteps(IEnumerable<byte[]> keysToDelete, EncodedAnswer answer)
     {
-        var (keys, answer) = _deletion!;
+        _longWrite = new(keysToDelete.GetEnumerator(), answer);
+        return WriteStep();
+    }
+
+    private CommandResult? WriteStep()
+    {
+        var (keys, answer) = _longWrite!;
         for (var i = 0; i < DeletesPerStep; i++)
         {
             if (!keys.MoveNext())
             {
                 if (!_index.History.Close(DeletesPerStep)) return null;
                 keys.Dispose();
-                _deletion = null;
+                _longWrite = null;
                 AdvanceRevision();
-                return Complete(answer);
+                return ToResult(answer);
             }
 
             _index.Delete(keys.Current, _revision + 1);
@@ -49,23 +50,10 @@ internal sealed partial class KeyValueStore
         if (isLong) _view = (KeyValueView)View;
         else if (leases != _index.Leases) _view = null;
         _index.Leases = leases;
-        if (isLong)
-        {
-            _deletion = new(keys.GetEnumerator(), answer);
-            return Continue();
-        }
-
+        if (isLong) return WriteInSteps(keys, answer);
         foreach (var key in keys) _index.Delete(key, _revision + 1);
         if (count > 0) AdvanceRevision();
-        return Complete(answer);
-    }
-
-    private CommandResult Complete(EncodedAnswer answer)
-    {
-        if (_txnBranch is not { } isSuccess) return ToResult(answer);
-        var txn = new TxnAnswer(isSuccess);
-        txn.Add(TxnOperationKind.DeleteRange, _revision, answer);
-        return ToResult(txn.Encode(_answerMemory));
+        return ToResult(answer);
     }
 
     /// <summary>Lazily enumerates the keys of a range, in batches.</summary>
@@ -91,6 +79,5 @@ internal sealed partial class KeyValueStore
         return keys;
     }
 
-    /// <summary>A multi-step delete in progress.</summary>
-    private sealed record Deletion(IEnumerator<byte[]> Keys, EncodedAnswer Answer);
+    private sealed record LongWrite(IEnumerator<byte[]> KeysToDelete, EncodedAnswer Answer);
 }

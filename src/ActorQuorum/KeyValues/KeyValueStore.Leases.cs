@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 
@@ -16,20 +15,20 @@ internal sealed partial class KeyValueStore
     private readonly List<LeaseChange> _leaseChanges = [];
     private bool _areLeasesReplaced;
 
+    /// <summary>The number of lease changes that belong to commands before the current one.</summary>
+    private int _earlierLeaseChanges;
+
     public LeaseChanges? TakeLeaseChanges()
     {
-        if (_deletion is not null) return null;
-        if (_areLeasesReplaced)
-        {
-            _areLeasesReplaced = false;
-            _leaseChanges.Clear();
-            return new(true, [.. _index.Leases.All.Select(lease => new LeaseChange(LeaseChangeKind.Granted, lease.Id, lease.TtlSeconds))]);
-        }
-
-        if (_leaseChanges.Count == 0) return null;
-        ImmutableArray<LeaseChange> changes = [.. _leaseChanges];
-        _leaseChanges.Clear();
-        return new(false, changes);
+        // Report exactly the changes that readers can see.
+        var (count, leases) = IsUnfinished ? (_earlierLeaseChanges, _view!.Index.Leases) : (_leaseChanges.Count, _index.Leases);
+        if (count == 0 && !_areLeasesReplaced) return null;
+        LeaseChanges changes = _areLeasesReplaced
+            ? new(true, [.. leases.All.Select(lease => new LeaseChange(LeaseChangeKind.Granted, lease.Id, lease.TtlSeconds))])
+            : new(false, [.. _leaseChanges.Take(count)]);
+        _leaseChanges.RemoveRange(0, count);
+        (_earlierLeaseChanges, _areLeasesReplaced) = (0, false);
+        return changes;
     }
 
     private CommandResult Grant(ReadOnlyMemory<byte> request)

@@ -36,6 +36,6 @@ internal sealed partial class KeyValueStore
 
     public void FreeMemory()
     {
-        if (_deletion is null) Drop(DropsPerBatch);
+        if (!IsUnfinished) Drop(DropsPerBatch);
     }
 }

@@ -58,7 +58,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     {
         get
         {
-            if (_deletion is not null) return _view!;
+            if (IsUnfinished) return _view!;
 
             // Reads also drop versions. Otherwise a store without writes would never finish a large compaction.
             Drop(DropsPerStep);
@@ -69,6 +69,9 @@ internal sealed partial class KeyValueStore : IStateMachine
             };
         }
     }
+
+    /// <summary>Whether a command is partly applied. Readers keep seeing the previous view until it is complete.</summary>
+    private bool IsUnfinished => _longWrite is not null || _forked is not null;
 
     public IStateCapture Capture()
     {
@@ -89,7 +92,7 @@ internal sealed partial class KeyValueStore : IStateMachine
         _hasVersionsToDrop = true;
         _areLeasesReplaced = true;
         _view = null;
-        _deletion = null;
+        (_longWrite, _forked) = (null, null);
         Watches.ReplaceSource(index.History, _compacted);
     }
 
@@ -101,6 +104,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
         var result = Begin(index, command);
+        BackgroundWork?.Invoke();
         while (result is null) result = Continue();
         return result;
     }
@@ -108,7 +112,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     public CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true)
     {
         _answerMemory = isAwaited ? _memory : null;
-        _txnBranch = null;
+        _earlierLeaseChanges = _leaseChanges.Count;
         if (!Command.TryDecode(command, out var kind, out var request, out var caller))
         {
             return Refusal.UnknownCommand.At(_revision);
@@ -141,6 +145,13 @@ internal sealed partial class KeyValueStore : IStateMachine
             _ => Refusal.UnknownCommand.At(_revision),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
+        return result;
+    }
+
+    public CommandResult? Continue()
+    {
+        var result = _forked is { } forked ? Adopt(forked) : WriteStep();
+        if (result is not null) Drop(DropsPerBatch);
         return result;
     }
 
@@ -182,45 +193,6 @@ internal sealed partial class KeyValueStore : IStateMachine
         return KeyValueEdits.FindKeysToDelete(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
             ? Delete(deleted.Select(slot => slot.Key), deleted.Count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
-    }
-
-    private CommandResult? Txn(ReadOnlyMemory<byte> request)
-    {
-        if (TxnFields.Read(request, out var txn) is { } refusal)
-        {
-            return refusal.At(_revision);
-        }
-
-        if (TxnPath.Choose(txn, _index.Current, _revision, _compacted.Value, out var path) is { } pathRefusal)
-        {
-            return pathRefusal.At(_revision);
-        }
-
-        if (txn.Branch(path.IsSuccess) is [{ Kind: TxnOperationKind.DeleteRange, ReturnsKeys: false } deletion])
-        {
-            _txnBranch = path.IsSuccess;
-            return DeleteRange(deletion.Request);
-        }
-
-        // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
-        KeyIndexRoot? before = path.MayFail ? _index.Freeze() : null;
-        using var run = new TxnRun(_index, _revision, _answerLimitBytes, _answerMemory);
-        if (run.Execute(txn, path) is not { } answer)
-        {
-            if (before is { } root)
-            {
-                _index.Revert(root);
-            }
-
-            return run.Refusal!.At(_revision);
-        }
-
-        if (run.HasChanged)
-        {
-            AdvanceRevision();
-        }
-
-        return ToResult(answer.Encode(_answerMemory));
     }
 
     private CommandResult Compact(ReadOnlyMemory<byte> request)

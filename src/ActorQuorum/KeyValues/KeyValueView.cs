@@ -62,7 +62,21 @@ internal sealed class KeyValueView(
     }
 
     public bool IsExpensive(ReadOnlyMemory<byte> query) =>
-        Command.TryDecode(query, out var kind, out var request, out _) && new QueryCost(Index, Revision).IsExpensive(kind, request);
+        Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Index, Revision);
+
+    public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
+        Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
+        && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Index);
+
+    public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
+    {
+        if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
+
+        // Check the permissions first, because the estimate reveals how many keys a range has.
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index.Leases) is { } refusal) return refusal.At(Revision);
+        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision);
+        return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
+    }
 
     private CommandResult Range(ReadOnlyMemory<byte> request)
     {

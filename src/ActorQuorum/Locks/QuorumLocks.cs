@@ -6,7 +6,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Distributed locks, granted in the order in which they were requested. All locks of an instance share one lease, so 1,000 locks need
+/// Distributed locks, granted in the order that requests reach the leader. All locks of an instance share one lease, so 1,000 locks need
 /// no more keep-alives than a single lock. The locks are compatible with <c>aq lock</c> and <c>etcdctl lock</c>.
 /// </summary>
 /// <remarks>

@@ -8,6 +8,7 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Log;
 using ActorQuorum.Metrics;
+using ActorQuorum.Snapshots;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using ActorQuorum.Tests.Storage;
 using Akka.Actor;
@@ -19,12 +20,13 @@ public sealed class StorageActorTests
     private readonly BusyClock _clock = new();
     private readonly ActorRig _rig;
     private readonly NodeTally _tally = new();
+    private readonly KeyValueStore _store = new();
 
     public StorageActorTests()
     {
         _rig = new(_clock);
         _rig.Context.Storage = _rig.Environment.Start("storage", () => new StorageActor(
-            new MemoryLog(), new KeyValueStore(), _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
+            new MemoryLog(), _store, _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
             new(new(), SnapshotMetadata.None, IsPersistent: false), turnLimit: 100));
     }
 
@@ -87,6 +89,30 @@ public sealed class StorageActorTests
         (_tally.Applied, backlogs.Count).ShouldBe((102, 1));
     }
 
+    [Fact]
+    public void Reads_are_served_while_an_expensive_transaction_runs_and_later_commands_wait()
+    {
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), ExpensiveTxn(2), Put(3)], new HashSet<long>()));
+        _rig.Tell(_rig.Context.Storage, ApplyMore.Instance);
+        _rig.Tell(_rig.Context.Storage, new ViewRequest(1, [7]));
+        _rig.Node.OfType<ViewReady>().Single().View.ShouldBeOfType<KeyValueView>().Revision.ShouldBe(2);
+
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        (_tally.AppliedIndex, _tally.Revision).ShouldBe((3, 4));
+    }
+
+    [Fact]
+    public void A_snapshot_discards_an_expensive_transaction_that_is_still_running()
+    {
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([ExpensiveTxn(1)], new HashSet<long>()));
+        var metadata = SnapshotMetadata.None.After([Put(1), Put(2)]);
+        _rig.Tell(_rig.Context.Storage, new InstallState(Restore: new EmptyState(_store, revision: 10), Metadata: metadata));
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(3)], new HashSet<long>()));
+
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        (_tally.AppliedIndex, _tally.Revision, _store.CurrentIndex.Live).ShouldBe((3, 11, 1));
+    }
+
     /// <summary>
     /// A login looks up the user as soon as its read is answered. With a stale applied index, the node could still reject every
     /// user.
@@ -124,6 +150,16 @@ public sealed class StorageActorTests
         new(index, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Get("key"))));
 
     private static Entry Put(long index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
+
+    private static Entry ExpensiveTxn(long index) =>
+        new(index, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("txn"), Txns.Get("key", revision: 1))));
+
+    private sealed class EmptyState(KeyValueStore store, long revision) : IStateRestore
+    {
+        public void Read(ISnapshotSource source) => throw new NotSupportedException();
+
+        public void Install() => store.ReplaceState(new(), revision, store.Compacted, store.Auth, store.Alarms);
+    }
 
     /// <summary>Records the applied index each time a read is answered.</summary>
     private sealed class ReadingNode(NodeTally tally, List<long> appliedIndexes) : UntypedActor

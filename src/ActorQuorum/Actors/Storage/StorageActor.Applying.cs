@@ -2,13 +2,15 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Hosting;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
 
 /// <content>
 /// Applies committed entries in slices, because other actors share this thread. A slice is limited by duration and by result
-/// size, since even a small transaction can return a large result. A command that deletes many keys spans several slices.
+/// size, since even a small transaction can return a large result. A command that deletes many keys spans several slices, and
+/// an expensive transaction runs on a worker thread.
 /// </content>
 internal sealed partial class StorageActor
 {
@@ -18,12 +20,14 @@ internal sealed partial class StorageActor
     private readonly Queue<ApplyWork> _toApply = new();
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
+    private IDiskThread? _worker;
+    private bool _isWorkerBusy;
     private long _appliedIndex = snapshots.Start.Index;
 
     private void Apply(ApplyWork work)
     {
         _toApply.Enqueue(work);
-        if (_toApply.Count == 1) ApplySlice();
+        if (_toApply.Count == 1) ContinueApplying();
     }
 
     private void PublishStateMetrics()
@@ -42,7 +46,14 @@ internal sealed partial class StorageActor
 
     private void ContinueApplying()
     {
-        if (_toApply.Count > 0) ApplySlice();
+        if (_toApply.Count > 0 && !_isWorkerBusy) ApplySlice();
+    }
+
+    private void RunInBackground(Action work)
+    {
+        _isWorkerBusy = true;
+        _worker ??= context.Environment.StartDisk("worker");
+        _worker.Run(work, static () => { }, () => context.Storage.Tell(BackgroundWorkDone.Instance));
     }
 
     private void ApplySlice()
@@ -90,8 +101,9 @@ internal sealed partial class StorageActor
         SendReadyViews();
         TakeSnapshotIfDue();
 
-        // Sent through the NodeActor, so that it handles the answers of this slice before the next slice starts.
-        if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
+        // ApplyPaused goes through the NodeActor, so that it handles the answers of this slice before the next slice starts.
+        if (machine.BackgroundWork is { } background) RunInBackground(background);
+        else if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
 
         bool IsSliceOver() => answerBytes >= AnswerBytesPerSlice || (applied > 0 && context.Now - startedAt >= SliceTime);
     }

@@ -11,6 +11,11 @@ internal sealed record PersistWork(PersistRequest Persist) : StorageMessage;
 /// <summary>Committed entries to apply, in log order. <c>AwaitedIndexes</c> lists the entries that a caller is waiting for.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries, IReadOnlySet<long> AwaitedIndexes) : StorageMessage;
 
+internal sealed record BackgroundWorkDone : StorageMessage
+{
+    public static BackgroundWorkDone Instance { get; } = new();
+}
+
 internal sealed record ApplyMore : StorageMessage
 {
     public static ApplyMore Instance { get; } = new();

@@ -55,6 +55,13 @@ internal sealed class KeyHistory
         _pending.Add(version);
     }
 
+    /// <summary>Copies the revision in progress from another history. This history must not have one.</summary>
+    public void AdoptPending(KeyHistory other)
+    {
+        _pending.AddRange(other._pending);
+        _isInOrder = other._isInOrder;
+    }
+
     /// <summary>Removes the versions of the revision in progress.</summary>
     public void Undo() => Clear();
 
@@ -70,11 +77,7 @@ internal sealed class KeyHistory
             return true;
         }
 
-        if (!_isInOrder)
-        {
-            SortPending();
-        }
-
+        SortPending();
         for (; _appendedCount < _pending.Count; _appendedCount++, limit--)
         {
             if (limit == 0)
@@ -164,8 +167,10 @@ internal sealed class KeyHistory
         return version;
     }
 
-    private void SortPending()
+    /// <summary>Sorts the revision in progress, so that closing it takes less time.</summary>
+    public void SortPending()
     {
+        if (_isInOrder) return;
         var latest = new SortedDictionary<byte[], KeyVersion>(KeyOrder.Instance);
         foreach (var version in _pending)
         {

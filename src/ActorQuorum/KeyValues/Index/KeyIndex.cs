@@ -53,6 +53,17 @@ internal sealed class KeyIndex
         History.Undo();
     }
 
+    /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
+    public KeyIndex Fork() => new(_root, _live, Sizes, new(), Leases) { _edition = ++_edition };
+
+    /// <summary>Takes over the edits of a fork. They become the revision in progress.</summary>
+    public void Adopt(KeyIndex fork)
+    {
+        (_root, _live, _edition, Leases, Sizes) = (fork._root, fork._live, fork._edition, fork.Leases, fork.Sizes);
+        VersionsWritten += fork.VersionsWritten;
+        History.AdoptPending(fork.History);
+    }
+
     /// <summary>Adds a version of a key.</summary>
     /// <returns>The previous version, or null if there is none.</returns>
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0) =>

@@ -40,6 +40,9 @@ internal ref struct LiveKeys
     /// <summary>The key that <see cref="MoveNext"/> found, with its version at the scan's revision.</summary>
     public readonly IndexSlot Current => new(_leaf.Slots[_slot].Key, _found!);
 
+    /// <summary>The number of newer versions and tombstones that a scan at an old revision has passed.</summary>
+    public long SkippedVersions { get; private set; }
+
     private readonly bool IsNewest => _revision == KeyIndexRoot.Newest;
 
     public readonly LiveKeys GetEnumerator() => this;
@@ -60,11 +63,18 @@ internal ref struct LiveKeys
                 return false;
             }
 
-            _found = IsNewest ? slot.Newest : slot.Newest.At(_revision);
+            _found = IsNewest ? slot.Newest : FindOld(slot.Newest);
         }
         while (_found is not { IsLive: true });
 
         return !IsBeyond(_leaf.Slots[_slot].Key);
+    }
+
+    private KeyVersion? FindOld(KeyVersion? version)
+    {
+        for (; version is not null && version.ModRevision > _revision; version = version.Older) SkippedVersions++;
+        if (version is { IsLive: false }) SkippedVersions++;
+        return version;
     }
 
     private readonly bool IsBeyond(byte[] key) =>

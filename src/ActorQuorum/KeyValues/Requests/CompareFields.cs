@@ -41,6 +41,8 @@ internal struct CompareFields : IWireFields
 
     public readonly KeyInterval Interval => new(_key, _rangeEnd);
 
+    public readonly bool ReadsValues => _target == CompareTarget.Value;
+
     private readonly bool OperandMatchesTarget => _unionField == (int)_target + FirstUnionField;
 
     private readonly long Number => OperandMatchesTarget ? _number : 0;

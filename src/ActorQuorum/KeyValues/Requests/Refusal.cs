@@ -57,6 +57,10 @@ internal sealed record Refusal(int Code, string Error)
         ResourceExhausted,
         $"etcdserver: the answer exceeds {KeyValueAnswer.SizeLimitBytes >> 20} MiB; ask for fewer keys at a time, or without values");
 
+    /// <summary>The receiving node refuses the txn before it reaches the log (see <see cref="RequestCost.IsExcessive"/>).</summary>
+    public static Refusal TooMuchWork { get; } =
+        new(InvalidArgument, "actorquorum: the transaction would visit too much data; use fewer or smaller ranges");
+
     /// <summary>The response to a query does not currently fit into the client memory budget.</summary>
     public static Refusal NoMemory { get; } = new(
         ResourceExhausted,

@@ -40,6 +40,9 @@ internal readonly struct TxnOperation
     /// <summary>Whether the operation is a read that accepts this node's possibly stale state.</summary>
     public bool IsSerializable { get; private init; }
 
+    /// <summary>Whether the operation uses only the newest version of one key.</summary>
+    public bool IsOnOneKey { get; private init; }
+
     public TxnFields Inner => Nested ?? throw new InvalidOperationException("This operation is not a txn.");
 
     /// <summary>Parses a RequestOp with up to <paramref name="depthLeft"/> levels of nesting. Returns false if it is malformed.</summary>
@@ -77,7 +80,7 @@ internal readonly struct TxnOperation
     {
         Refusal? refusal = null;
         TxnFields? nested = null;
-        bool returnsKeys = false, isSerializable = false, dependsOnState = false;
+        bool returnsKeys = false, isSerializable = false, dependsOnState = false, isOnOneKey = false;
         switch (kind)
         {
             case TxnOperationKind.Range:
@@ -85,15 +88,18 @@ internal readonly struct TxnOperation
                 returnsKeys = true;
                 isSerializable = range.IsSerializable;
                 dependsOnState = range.Revision != 0;
+                isOnOneKey = range.Interval.IsSingle && range.Revision <= 0;
                 break;
             case TxnOperationKind.Put:
                 refusal = PutFields.Read(request, out var put);
                 returnsKeys = put.WantsPrevious;
                 dependsOnState = put.NeedsPrevious || put.Lease != 0;
+                isOnOneKey = true;
                 break;
             case TxnOperationKind.DeleteRange:
                 refusal = DeleteRangeFields.Read(request, out var delete);
                 returnsKeys = delete.WantsPrevious;
+                isOnOneKey = delete.Interval.IsSingle;
                 break;
             case TxnOperationKind.Txn when depthLeft > 0:
                 refusal = TxnFields.Parse(request, depthLeft - 1, out nested) ? null : Refusal.MalformedMessage;
@@ -113,6 +119,7 @@ internal readonly struct TxnOperation
             ReturnsKeys = returnsKeys,
             DependsOnState = dependsOnState,
             IsSerializable = isSerializable,
+            IsOnOneKey = isOnOneKey,
         };
     }
 }

@@ -39,9 +39,6 @@ internal sealed class TxnPath
         return path._putRefusal ?? path._rangeRefusal;
     }
 
-    /// <summary>Whether the comparisons of the outermost txn succeeded. Read it before <see cref="Next"/>.</summary>
-    public bool IsSuccess => _branches.Peek();
-
     /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
     public bool Next() => _branches.Dequeue();
 

@@ -39,19 +39,6 @@ public sealed class TxnTests
     }
 
     [Fact]
-    public void A_transaction_that_only_deletes_many_keys_runs_in_steps()
-    {
-        const int Keys = 5000;
-        for (var i = 0; i < Keys; i++) _store.Apply(++_index, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"k{i}") }));
-        var txn = Txn([Version("k0", CompareResult.Equal, 9)], [], Delete("k", "l"));
-        var result = _store.Begin(++_index, Command.Encode(CommandKind.Txn, txn));
-        result.ShouldBeNull();
-        while (result is null) result = _store.Continue();
-        FormatResponse(TxnResponse.Parser.ParseFrom(result.Payload.Span)).ShouldBe($"else; del@{Keys + 2} {Keys}");
-        Run(Do(Get("k", "l")), Keys + 2).ShouldBe($"then; get@{Keys + 2} 0");
-    }
-
-    [Fact]
     public void A_nested_txn_has_an_empty_header()
     {
         var response = TxnResponse.Parser.ParseFrom(Apply(Do(Nested())).Payload.Span);

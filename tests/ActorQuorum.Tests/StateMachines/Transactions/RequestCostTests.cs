@@ -2,17 +2,17 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
-namespace ActorQuorum.Tests.StateMachines.Queries;
+namespace ActorQuorum.Tests.StateMachines.Transactions;
 
-public sealed class QueryCostTests
+public sealed class RequestCostTests
 {
     private const int KeyCount = 10_000;
     private readonly KeyValueStore _store = new();
 
-    public QueryCostTests()
+    public RequestCostTests()
     {
         for (var i = 0; i < KeyCount; i++) _store.Apply(1, Command.Encode(CommandKind.Put, Put($"k{i:0000}").RequestPut));
-        _store.Apply(1, Command.Encode(CommandKind.Put, Put("large", new string('x', QueryCost.MaxCheapBytes)).RequestPut));
+        _store.Apply(1, Command.Encode(CommandKind.Put, Put("large", new string('x', RequestCost.MaxCheapReadBytes)).RequestPut));
     }
 
     [Theory]
@@ -56,6 +56,38 @@ public sealed class QueryCostTests
         var answer = RangeResponse.Parser.ParseFrom(result.Payload.Span);
         (answer.Kvs.Single().Key.ToStringUtf8(), answer.More, answer.Count).ShouldBe(("k9999", true, KeyCount));
     }
+
+    [Fact]
+    public void A_write_is_expensive_if_it_visits_thousands_of_keys_or_copies_megabytes()
+    {
+        IsExpensiveWrite(Do(Put("a"), Get("k0000", "k1000"), Get("large"))).ShouldBeFalse();
+        IsExpensiveWrite(Do(Put("a"), Get("k", "l"))).ShouldBeTrue();
+        IsExpensiveWrite(Do(Delete("k", "l"))).ShouldBeTrue();
+        IsExpensiveWrite(Do([Put("a"), .. Enumerable.Repeat(Get("large"), 20)])).ShouldBeTrue();
+
+        bool IsExpensiveWrite(TxnRequest txn) => _store.View.IsExpensiveWrite(Command.Encode(CommandKind.Txn, txn));
+    }
+
+    [Fact]
+    public void Deleted_keys_count_in_a_read_of_an_old_revision()
+    {
+        _store.Apply(1, Command.Encode(CommandKind.Txn, Do(Delete("k", "l"))));
+
+        IsExcessive(Do([.. Enumerable.Repeat(Get("k", "l"), 128)])).ShouldBeFalse();
+        IsExcessive(Do([.. Enumerable.Repeat(Get("k", "l", revision: 1), 128)])).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Keys_that_the_transaction_puts_count_in_its_later_ranges()
+    {
+        var puts = Enumerable.Range(0, 30).Select(i => Nested([.. Enumerable.Range(0, 60).Select(j => Put($"x{i}/{j}"))])).ToArray();
+        var ranges = Enumerable.Repeat(Nested([.. Enumerable.Repeat(Get("x", "y"), 60)]), 30).ToArray();
+
+        IsExcessive(Do([.. ranges, .. puts])).ShouldBeFalse();
+        IsExcessive(Do([.. puts, .. ranges])).ShouldBeTrue();
+    }
+
+    private bool IsExcessive(TxnRequest txn) => _store.View.RefuseIfExcessive(Command.Encode(CommandKind.Txn, txn)) is not null;
 
     private static ReadOnlyMemory<byte> ReadAllKeys(string options)
     {
