@@ -33,6 +33,11 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
         {
             FirstSeed = 2291, Nodes = 3, Seconds = 15, Faults = ["Crash", "Reordering", "Pause"],
         },
+        new("learner keeps following a dead leader",
+            new Edit("src/ActorQuorum.Core/Raft/RaftCore.Timers.cs", "else if (!CanVote || !CanCampaign)", "else if (!CanVote)"))
+        {
+            Nodes = 3, Seconds = 15, Changes = true, Faults = ["Crash", "Partition"],
+        },
         new("second formation founded before discovery completes",
             new Edit(Votes, "(VotesInFormation || _now - _startedAt", "(HasFormation || _now - _startedAt"))
         {

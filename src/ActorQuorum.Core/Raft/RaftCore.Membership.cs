@@ -223,7 +223,7 @@ internal sealed partial class RaftCore
     /// Learners and removed members cannot start an election. A voter whose removal is not committed yet still can, because it may be
     /// the only node able to complete the change (dissertation §4.2.2).
     /// </summary>
-    private bool CanCampaign =>
+    public bool CanCampaign =>
         _installing is null && !IsSuperseded && (_memberships.Latest.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
 
     private bool IsMember(MemberId id) => _memberships.Latest.Find(id) is not null;

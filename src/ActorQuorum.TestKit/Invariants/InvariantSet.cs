@@ -20,7 +20,7 @@ internal sealed class InvariantSet
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
     private readonly List<ClusterInvariant> _perStep =
-        [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes()];
+        [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten()];
     private readonly SortedDictionary<int, CoreView> _lastViews = [];
 
     /// <summary>
