@@ -8,7 +8,7 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 
 using var client = new QuorumClient(args);
-await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(2) });
+await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(5) });
 await using var held = await locks.AcquireAsync("report");
 
 // Checking held.IsHeld first would not help, because the process can be paused between the check and the write.

@@ -33,6 +33,9 @@ public sealed class WebCluster : IAsyncDisposable
         var options = new NodeOptions
         {
             Name = name, ClusterName = "web", Members = _members, DataDirectory = Path.Combine(_home.FullName, name),
+
+            // The browser keeps the processors busy, which would cause elections with the default timeout.
+            Election = new() { Timeout = TimeSpan.FromSeconds(1.5) },
         };
         var node = await QuorumNode.StartAsync(options);
         var server = await EtcdServer.StartAsync(node, options, NullLoggerFactory.Instance, CancellationToken.None);

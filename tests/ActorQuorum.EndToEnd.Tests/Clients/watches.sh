@@ -26,7 +26,7 @@ until_line command 'event "DELETE"'
 run put w/a live
 run put w/b last
 for name in key prefix range previous command; do
-  case $name in key | command) until_line $name live ;; *) until_line $name last ;; esac
+  case $name in key) until_line $name live ;; command) until_line $name '"live"' ;; *) until_line $name last ;; esac
   echo "--- $name"
   cat "$work/$name"
 done

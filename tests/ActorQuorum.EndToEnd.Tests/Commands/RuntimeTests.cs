@@ -15,6 +15,7 @@ public sealed class RuntimeTests
         await using var cluster = new RealCluster(1, settings);
         await using var node = CliProcess.Start(["run", "-c", cluster.Nodes[0].ConfigFile, .. options]);
         await node.WaitForOutputAsync("Leader term");
+        await node.WaitForOutputAsync("serving clients");
         var threads = ThreadNames(node.Id);
         foreach (var actor in new[] { "node", "clock", "election", "storage" })
             threads.Contains($"actorquorum {actor}"[..15]).ShouldBe(hasThreads, string.Join(", ", threads));

@@ -6,6 +6,8 @@ write_n4_conf() {
 }
 add_printed_tls_settings() { sed -n '/{$/,/^}/p' step.log >>cluster.conf; }
 can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 1; }
+# With the default timeout, a short stall on a busy machine causes an election.
+steady_leader() { echo 'actorquorum.election.timeout = 2s' | tee -a "$@" >/dev/null; }
 has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
 
 case $page in
@@ -27,6 +29,7 @@ case $page in
     start 'aq run' n1 '→ Leader' ;;
   docs/guides/change-the-members.md)
     cp hocon-1 n4.conf
+    steady_leader cluster.conf n4.conf
     one_node
     start 'aq run' n4 follows
     eventually has_no_learner
@@ -36,6 +39,7 @@ case $page in
     stub take-address.sh drop-address.sh
     start 'aq vote -m' first 'is running'
     stop first
+    replace 'aq vote' 'aq vote --lost 4s'
     start '-n A' A 'is running'
     start '-n B' B 'using port 8081'
     start '-n C' C 'as new master'
@@ -68,6 +72,7 @@ case $page in
     run csharp-3 'writes the report' ;;
   docs/guides/replace-a-lost-member.md)
     write_n4_conf
+    steady_leader cluster.conf n4.conf
     nodes n1 n2 n3
     run 'aq status' leader
     stop n3
@@ -103,6 +108,7 @@ case $page in
     fails 'aq put color' 'permission denied' ;;
   docs/guides/start-a-cluster.md)
     cp hocon-1 cluster.conf
+    steady_leader cluster.conf
     run 'aq certs'
     add_printed_tls_settings
     for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done

@@ -189,10 +189,10 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
     [GeneratedRegex("\"count\":\"([0-9]+)\"")]
     private static partial Regex Count();
 
-    /// <summary>Matches values that differ between two servers.</summary>
+    /// <summary>Matches values that differ between two servers, including the last digits of a remaining TTL of 900 to 999.</summary>
     [GeneratedRegex(
         "\"(cluster_id|member_id|raft_term|ID|leader|raftIndex|raftTerm|raftAppliedIndex"
-        + "|dbSize|dbSizeInUse|version|name)\":\"[^\"]*\"|http://[^\"]*")]
+        + "|dbSize|dbSizeInUse|version|name)\":\"[^\"]*\"|http://[^\"]*|(?<=\"TTL\":\"9)[0-9]{2}(?=\")")]
     private static partial Regex ServerSpecificValues();
 
     private async Task CompareAsync(string path, string? body, HttpMethod? verb = null, string? timeout = null)

@@ -13,14 +13,16 @@ internal sealed class RealCluster : IAsyncDisposable
 
     private readonly ScratchFolder _folder = new();
     private readonly List<RealNode> _nodes;
+    private readonly string _settings;
     private readonly int _basePort = FreePorts.BasePort();
 
     /// <param name="nodes">The number of members.</param>
     /// <param name="settings">Settings for all nodes in HOCON, in addition to names and addresses.</param>
     public RealCluster(int nodes, string settings = "")
     {
+        _settings = settings + "\n";
         _nodes = [.. Enumerable.Range(1, nodes).Select(Describe)];
-        _folder.Write("cluster.conf", MembersConfig("e2e", Nodes) + settings + "\n");
+        _folder.Write("cluster.conf", MembersConfig("e2e", Nodes) + _settings);
         foreach (var node in Nodes)
             _folder.Write(Path.GetFileName(node.ConfigFile), NodeConfig(node.Name, node.DataDirectory));
     }
@@ -76,7 +78,7 @@ internal sealed class RealCluster : IAsyncDisposable
         _nodes.Add(node);
         _folder.Write(
             Path.GetFileName(node.ConfigFile),
-            MembersConfig(clusterName, [node])
+            MembersConfig(clusterName, [node]) + _settings
             + NodeConfig(node.Name, node.DataDirectory).Replace("include \"cluster.conf\"\n", "", StringComparison.Ordinal));
         return node;
     }

@@ -233,7 +233,7 @@ public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task StartClusterAsync(int nodes)
     {
-        _cluster = new RealCluster(nodes);
+        _cluster = new RealCluster(nodes, RealCluster.SteadyLeader);
         await Cluster.StartAsync();
         await Cluster.Nodes[0].PutAsync("founded", "yes");
     }

@@ -35,7 +35,7 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "CO-2")]
     public async Task A_replicated_counter()
     {
-        var file = ClusterFile(3);
+        var file = ClusterFile(3, RealCluster.SteadyLeader);
         CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Start("ReplicatedCounter", file, $"n{i}"))];
         foreach (var counter in counters) await counter.WaitForOutputAsync("Type numbers");
         foreach (var (counter, sum) in counters.Zip([5, 10, 15]))

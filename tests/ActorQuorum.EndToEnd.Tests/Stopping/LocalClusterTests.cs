@@ -131,6 +131,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     {
         var cluster = CliProcess.Start("cluster", "--data-dir", _folder.Path, "--base-port", $"{_basePort}");
         await cluster.WaitForOutputAsync("→ Leader");
+        foreach (var name in (string[])["n1", "n2", "n3"]) await cluster.WaitForOutputAsync($"{name} serving clients");
         return cluster;
     }
 

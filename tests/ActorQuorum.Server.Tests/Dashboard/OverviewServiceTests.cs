@@ -14,7 +14,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task Every_member_shows_the_whole_cluster()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var leader = await cluster.LeaderAsync();
         foreach (var node in cluster.Nodes)
         {
@@ -22,9 +22,9 @@ public sealed class OverviewServiceTests
             await using var overviews = new OverviewReader(server.Address);
 
             // The followers may take a moment longer to connect to each other.
-            var overview = await overviews.ReadUntilAsync(overview => overview.Members.All(member => member.Answers));
+            var overview = await overviews.ReadUntilAsync(overview => overview.Headline == "Healthy");
             (overview.Leader, overview.Node).ShouldBe((leader.Status.Self.Id.Value, node.Status.Self.Id.Value));
-            overview.Headline.ShouldBe("Healthy");
+            overview.Members.ShouldAllBe(member => member.Answers);
             overview.Members.Select(member => member.Name).ShouldBe(["n1", "n2", "n3"]);
             overview.Elections[0].Leader.ShouldBe(leader.Status.Self.Name);
         }

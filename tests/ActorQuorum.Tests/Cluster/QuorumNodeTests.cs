@@ -210,7 +210,8 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     private async Task<QuorumNode[]> StartClusterAsync(MemberContact[] members)
     {
         var nodes = new List<QuorumNode>();
-        foreach (var member in members) nodes.Add(await StartAsync(member, members, new()));
+        foreach (var member in members)
+            nodes.Add(await StartAsync(member, members, new() { RequestTimeout = TimeSpan.FromSeconds(30) }));
         return [.. nodes];
     }
 

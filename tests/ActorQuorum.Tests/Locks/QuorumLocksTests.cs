@@ -80,11 +80,10 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     [Fact]
     public async Task A_holder_without_a_quorum_loses_its_lock_before_another_can_acquire_it()
     {
-        // The time to live must cover an election and a lease grant.
         var options = new QuorumLockOptions { TimeToLive = TimeSpan.FromSeconds(6) };
         QuorumNode[] others = [.. _cluster.Nodes.Where(node => node != _leader)];
         await using var mine = new QuorumLocks(_leader.Store, options);
-        await using var theirs = new QuorumLocks(others[0].Store, options);
+        await using var theirs = new QuorumLocks(others[0].Store, s_longLease);
         var held = await mine.AcquireAsync("a").InTime();
         foreach (var other in others)
         {

@@ -6,7 +6,7 @@ public sealed class MemberTests
     [Fact]
     public async Task Two_members_can_be_attached_in_one_change_and_detached_again()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var contact = cluster["n1"];
         await contact.Store.PutAsync("before", "1").InTime();
 
@@ -30,7 +30,7 @@ public sealed class MemberTests
     [Trait("Row", "CO-6")]
     public async Task A_detached_member_refuses_requests()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var leader = await cluster.LeaderAsync();
         var detached = cluster.Nodes.First(node => node != leader);
         await leader.DetachAsync([detached.Status.Self.Id]).InTime();
@@ -99,7 +99,7 @@ public sealed class MemberTests
     [Fact]
     public async Task A_member_can_change_its_address_and_keeps_everything_else()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var id = cluster["n3"].Status.Self.Id;
         var members = await cluster["n1"].UpdateAsync(id, new("", "", "elsewhere:2")).InTime();
         members.Single(member => member.Id == id).ShouldBe(new MemberInfo(id, "n3", "n3:1", "elsewhere:2"));

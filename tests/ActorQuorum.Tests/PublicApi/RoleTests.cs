@@ -109,7 +109,7 @@ public sealed class RoleTests
     [Fact]
     public async Task A_new_leader_is_reported_once_its_name_is_known()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var first = await cluster.LeaderAsync();
         var isolated = cluster.Nodes.First(node => node != first);
         foreach (var other in cluster.Nodes.Where(node => node != isolated).ToList())

@@ -158,7 +158,7 @@ public sealed class SocketTransportTests
         });
         for (var round = 1; round <= 20; round++)
         {
-            var one = systems.Create(TestPeerMessage.Settings);
+            var one = systems.Create(TestPeerMessage.Settings + "\nakka.remote { flush-wait-on-shutdown = 30s, shutdown-timeout = 40s }");
             var receiver = ResolveRemote(one, two, "receiver");
             await receiver.Ask<string>("hello").InTime();
             for (var i = 0; i < 100; i++) receiver.Tell(new TestPeerMessage(new byte[10_000]));

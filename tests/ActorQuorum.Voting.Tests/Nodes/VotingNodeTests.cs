@@ -107,7 +107,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     {
         var a = await _network.StartAsync(_network.CreateSlowOptions("A"));
         var changes = CollectAsync(a);
-        await VotingNetwork.UntilMasterAsync(a);
+        await a.RoleChanges().FirstAsync(change => change.Role == VotingRole.Master).AsTask().InTime();
         var late = CollectAsync(a);
         var (formation, epoch) = (a.Status.Formation, a.Status.Epoch);
         await a.LeaveAsync();

@@ -10,7 +10,7 @@ public sealed class SoloTests
     [Fact]
     public async Task A_running_node_leaves_its_cluster_and_returns_after_a_reset()
     {
-        await using var cluster = new RealCluster(3);
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
         await cluster.StartAsync();
         await cluster.Nodes[0].PutAsync("k/before", "1");
         var node = await cluster.LeaderAsync();

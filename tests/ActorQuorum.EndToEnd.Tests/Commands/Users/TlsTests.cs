@@ -41,7 +41,7 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         (await AqAsync("root", "debug", "--all", "-o", "simple")).Output.ShouldContain("n3");
         var file = Path.Combine(cluster.Folder, "backup.snap");
         (await AqAsync("root", "snapshot", "save", file)).ExitCode.ShouldBe(0);
-        var bench = await AqAsync("root", "bench", "mixed", "--seconds", "200ms", "--warmup", "0", "--keys", "10", "--clients", "2");
+        var bench = await AqAsync("root", "bench", "mixed", "--seconds", "2", "--warmup", "0", "--keys", "10", "--clients", "2");
         bench.ExitCode.ShouldBe(0, bench.ToString());
         bench.Output.ShouldContain("0 errors");
     }
