@@ -39,7 +39,7 @@ internal sealed class LatencyHistogram
         MaxMicroseconds = Math.Max(MaxMicroseconds, other.MaxMicroseconds);
     }
 
-    /// <summary>Returns the latency that the given fraction of all requests does not exceed.</summary>
+    /// <summary>Returns the latency at a percentile, given as a fraction such as 0.99.</summary>
     public long Percentile(double share)
     {
         var rank = Math.Max(1, (long)Math.Ceiling(share * Count));

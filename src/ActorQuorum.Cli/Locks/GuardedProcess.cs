@@ -24,7 +24,7 @@ internal static partial class GuardedProcess
         foreach (var (name, value) in environment) start.Environment[name] = value;
         using var process = new Process { StartInfo = start };
 
-        // Register the handlers first, so that a signal that arrives during the start is delivered afterwards.
+        // Register the handlers first, so that no signal is lost while the process starts.
         var started = new TaskCompletionSource<Process>();
 
         // The terminal sends Ctrl-C to all foreground processes, so forwarding it would deliver it twice.

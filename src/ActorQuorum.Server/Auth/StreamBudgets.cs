@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// The shares of the memory budget for streams. Streams can stay open forever, so they must leave room for other calls. Opening one
-/// needs no login, so anonymous clients must also leave room for the streams of users.
+/// The shares of the memory budget for streams. Streams can stay open forever, so they must leave room for other calls. Anyone can
+/// open a stream, so anonymous clients get a smaller share than authenticated users.
 /// </summary>
 internal sealed class StreamBudgets
 {

@@ -209,7 +209,7 @@ internal sealed partial class NodeActor
             Fail(request, QuorumError.NoLeader,
                 $"no leader could be reached within {timeout}; check that a majority of the members is running and connected");
         else if (request.IsQuery)
-            Fail(request, QuorumError.TimedOut, $"no answer within {timeout}; you can safely retry the query");
+            Fail(request, QuorumError.TimedOut, $"no answer within {timeout}; you can safely retry the request");
         else
             Fail(request, QuorumError.OutcomeUnknown,
                 $"no answer within {timeout}; the command may or may not take effect: read the data before you retry");

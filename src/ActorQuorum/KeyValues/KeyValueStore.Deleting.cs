@@ -14,7 +14,7 @@ internal sealed partial class KeyValueStore
 
     private LongWrite? _longWrite;
 
-    /// <summary>Starts to delete the keys and to complete the revision. Returns null if more steps are needed.</summary>
+    /// <summary>Deletes the keys and closes the revision, in steps. Returns null if more steps are needed.</summary>
     private CommandResult? WriteInSteps(IEnumerable<byte[]> keysToDelete, EncodedAnswer answer)
     {
         _longWrite = new(keysToDelete.GetEnumerator(), answer);

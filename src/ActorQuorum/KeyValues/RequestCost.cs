@@ -18,7 +18,7 @@ internal ref struct RequestCost
     private const int MaxCheapWriteKeys = 4096;
     private const int MaxUncountedValues = 2;
 
-    // Earlier writes can fill an empty range after the estimate, so many ranges are never cheap.
+    // A transaction with more ranges is always expensive, because other writes can fill them after the estimate.
     private const int MaxCheapWriteRanges = 16;
 
     // A transaction may visit the whole store a few times, plus a fixed allowance that matters for small stores.
@@ -38,7 +38,7 @@ internal ref struct RequestCost
     private RequestCost(KeyIndexRoot index, long revision, long maxKeys, long maxBytes) =>
         (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
 
-    /// <summary>Whether reads of old revisions are measured. If not, they exceed every limit.</summary>
+    /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
     private bool ScansHistory { get; init; }
 
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>
@@ -76,7 +76,7 @@ internal ref struct RequestCost
         Command.IsTxn(command) && Command.TryDecode(command, out _, out var request)
         && TxnFields.Parse(request, TxnFields.OperationLimit, out var txn) && !IsAlwaysCheap(txn);
 
-    /// <summary>Whether a transaction is cheap in any store, as a compare-and-swap is.</summary>
+    /// <summary>Whether a transaction is cheap regardless of the stored data, like a compare-and-swap.</summary>
     private static bool IsAlwaysCheap(TxnFields txn)
     {
         foreach (ref readonly var compare in txn.Compares)
@@ -157,7 +157,7 @@ internal ref struct RequestCost
             if (--_keysLeft < 0 || _bytesLeft < 0) return false;
         }
 
-        // The longest walk through the history is free, because the limit does not grow with the history.
+        // Do not count the longest history scan. Otherwise, a single read of a long history could exceed the limit.
         _keysLeft -= Math.Min(scan.SkippedVersions, _mostSkipped);
         _mostSkipped = Math.Max(scan.SkippedVersions, _mostSkipped);
         return _keysLeft >= 0 && _bytesLeft >= 0;

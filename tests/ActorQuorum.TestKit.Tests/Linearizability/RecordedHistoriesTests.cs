@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Tests.Linearizability;
 /// <summary>Histories of etcd and another key-value store, with known verdicts.</summary>
 public sealed class RecordedHistoriesTests
 {
-    /// <summary>The step limit. It is far more than any of these histories needs, but a search reaches it in under a second.</summary>
+    /// <summary>The step limit. These histories need far fewer steps. A runaway search stops within a second.</summary>
     private const long MaxSteps = 1_000_000;
 
     public static TheoryData<string, string> Verdicts()

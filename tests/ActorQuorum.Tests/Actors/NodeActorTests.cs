@@ -82,7 +82,7 @@ public sealed class NodeActorTests
     /// </summary>
     [Fact]
     [Trait("Row", "CO-2")]
-    public void A_change_that_the_leader_is_not_ready_for_is_retried_on_the_next_tick()
+    public void A_membership_change_is_retried_on_the_next_tick_if_the_leader_is_not_ready()
     {
         _node.Follow(new Membership([new Voter(NodeRig.Other, 1)]));
         _node.Turn(NodeRig.Self);
@@ -266,7 +266,7 @@ public sealed class NodeActorTests
     }
 
     [Fact]
-    public void A_command_is_answered_by_the_entry_of_its_own_term()
+    public void A_command_gets_its_result_from_the_entry_with_the_same_term()
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();

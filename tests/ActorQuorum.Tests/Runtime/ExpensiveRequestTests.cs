@@ -13,7 +13,7 @@ public sealed class ExpensiveRequestTests
     private static readonly RequestOp[] s_scans =
         [.. Enumerable.Repeat(Nested([.. Enumerable.Repeat(Version("k", Compare.Types.CompareResult.Equal, 1, "l"), 60)], []), 50)];
 
-    // 600 such keys.
+    // Puts 600 keys that start with "k".
     private static readonly RequestOp[] s_puts =
         [.. Enumerable.Range(0, 10).Select(i => Nested([.. Enumerable.Range(0, 60).Select(j => Put($"k{i}/{j}"))]))];
 

@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Elections;
 
 /// <summary>
-/// Raft §5.2: a leader has received the votes of a majority in its term. Its own vote counts only once it is durable. In a joint
+/// Raft §5.2: a leader has received the votes of a majority in its term. Its own vote counts only after it is durable. In a joint
 /// configuration, it needs a majority of both the old and the new voters (§6).
 /// </summary>
 internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvariant

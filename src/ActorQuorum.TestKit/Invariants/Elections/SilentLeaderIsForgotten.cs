@@ -22,7 +22,7 @@ internal sealed class SilentLeaderIsForgotten : ClusterInvariant
             return;
         }
 
-        // A pause extends the deadline, so the silence starts again.
+        // Restart the measurement after a pause, because a pause extends the election deadline.
         var isContinued = _silences.TryGetValue(node.Number, out var silence) && now - silence.LastTick <= node.ElectionTimeout / 2;
         var since = isContinued ? silence.Since : now;
         _silences[node.Number] = (since, now);

@@ -101,7 +101,7 @@ internal sealed partial class StorageActor
         SendReadyViews();
         TakeSnapshotIfDue();
 
-        // ApplyPaused goes through the NodeActor, so that it handles the answers of this slice before the next slice starts.
+        // Route ApplyPaused through the NodeActor, so that this slice's answers are handled before the next slice starts.
         if (machine.BackgroundWork is { } background) RunInBackground(background);
         else if (_toApply.Count > 0) context.Node.Tell(ApplyPaused.Instance);
 

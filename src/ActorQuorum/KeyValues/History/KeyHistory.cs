@@ -55,7 +55,7 @@ internal sealed class KeyHistory
         _pending.Add(version);
     }
 
-    /// <summary>Copies the revision in progress from another history. This history must not have one.</summary>
+    /// <summary>Copies the revision in progress from another history. This history must have no pending changes.</summary>
     public void AdoptPending(KeyHistory other)
     {
         _pending.AddRange(other._pending);

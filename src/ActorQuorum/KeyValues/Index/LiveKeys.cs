@@ -40,7 +40,7 @@ internal ref struct LiveKeys
     /// <summary>The key that <see cref="MoveNext"/> found, with its version at the scan's revision.</summary>
     public readonly IndexSlot Current => new(_leaf.Slots[_slot].Key, _found!);
 
-    /// <summary>The number of newer versions and tombstones that a scan at an old revision has passed.</summary>
+    /// <summary>The number of newer versions and tombstones skipped while scanning an old revision.</summary>
     public long SkippedVersions { get; private set; }
 
     private readonly bool IsNewest => _revision == KeyIndexRoot.Newest;

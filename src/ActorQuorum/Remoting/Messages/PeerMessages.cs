@@ -10,7 +10,7 @@ internal abstract record PeerMessage;
 
 internal sealed record Consensus(RaftMessage Message) : PeerMessage;
 
-/// <summary>A message of the constant election's core.</summary>
+/// <summary>Wraps a message of the constant election.</summary>
 internal sealed record Ballot(VotingMessage Message) : PeerMessage;
 
 internal enum RequestKind

@@ -40,7 +40,7 @@ public sealed class SimulateTests
     [InlineData("crash,members", "8", true)]
     [InlineData("crash", "8", false)]
     [InlineData("none", "8", false)]
-    public async Task Members_change_in_even_seeds_or_on_request(string faults, string seed, bool changesMembers)
+    public async Task Membership_changes_are_simulated_if_requested_or_if_the_seed_is_even(string faults, string seed, bool changesMembers)
     {
         var run = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "5", "--nodes", "3", "--faults", faults);
 
