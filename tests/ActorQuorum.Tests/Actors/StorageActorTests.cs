@@ -101,6 +101,19 @@ public sealed class StorageActorTests
         (_tally.AppliedIndex, _tally.Revision).ShouldBe((3, 4));
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(3, 1)]
+    public void A_snapshot_is_taken_after_transactions_that_would_slow_down_a_restart(int seconds, int snapshots)
+    {
+        _clock.Step = TimeSpan.FromSeconds(seconds);
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([ExpensiveTxn(1)], new HashSet<long>()));
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(2)], new HashSet<long>()));
+
+        _rig.Election.OfType<SnapshotTaken>().Count().ShouldBe(snapshots);
+    }
+
     [Fact]
     public void A_snapshot_discards_an_expensive_transaction_that_is_still_running()
     {

@@ -53,7 +53,15 @@ internal sealed partial class StorageActor
     {
         _isWorkerBusy = true;
         _worker ??= context.Environment.StartDisk("worker");
-        _worker.Run(work, static () => { }, () => context.Storage.Tell(BackgroundWorkDone.Instance));
+        var done = new BackgroundWorkDone(context.Now);
+        _worker.Run(work, static () => { }, () => context.Storage.Tell(done));
+    }
+
+    private void OnBackgroundWorkDone(TimeSpan startedAt)
+    {
+        _isWorkerBusy = false;
+        _workerTimeSince += context.Now - startedAt;
+        ContinueApplying();
     }
 
     private void ApplySlice()

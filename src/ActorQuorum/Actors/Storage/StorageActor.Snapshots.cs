@@ -15,12 +15,16 @@ internal sealed partial class StorageActor
     /// </summary>
     private const int PauseFactor = 9;
 
+    /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
+    private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
+
     private readonly SnapshotTrigger _trigger = snapshots;
 
     /// <summary>The log position and membership as of the last applied entry.</summary>
     private SnapshotMetadata _metadata = snapshots.Start;
     private long _entriesSince;
     private long _bytesSince;
+    private TimeSpan _workerTimeSince;
     private bool _isCapturing;
     private bool _isSnapshotRequested;
     private TimeSpan _notBefore;
@@ -37,10 +41,11 @@ internal sealed partial class StorageActor
 
     private void TakeSnapshotIfDue()
     {
-        var isDue = _entriesSince >= _trigger.Options.Entries || _bytesSince >= _trigger.Options.SizeBytes || WouldFreeDisk;
+        var isDue = _entriesSince >= _trigger.Options.Entries || _bytesSince >= _trigger.Options.SizeBytes || WouldFreeDisk
+            || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0);
         var canWait = context.Now < _notBefore && _bytesSince < _trigger.MaxBytes;
         if (_isCapturing || _stopped is not null || _metadata.Index == 0 || (!_isSnapshotRequested && (!isDue || canWait))) return;
-        (_entriesSince, _bytesSince) = (0, 0);
+        (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
         if (!_trigger.IsPersistent && !_isSnapshotRequested)
         {
             // A node without a disk keeps no snapshots. It creates one when a follower needs it.
@@ -72,7 +77,7 @@ internal sealed partial class StorageActor
         _isCommandUnfinished = false;
         _metadata = install.Metadata;
         _appliedIndex = install.Metadata.Index;
-        (_entriesSince, _bytesSince) = (0, 0);
+        (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
         context.Election.Tell(new SnapshotInstalled(install.Metadata));
         tally.AppliedIndex = _appliedIndex;
         PublishStateMetrics();

@@ -35,7 +35,7 @@ internal sealed partial class StorageActor(
             case PersistWork(var persist): if (_stopped is null) _nextBatch.Add(persist); break;
             case ApplyWork work: Apply(work); break;
             case ApplyMore: ContinueApplying(); break;
-            case BackgroundWorkDone: _isWorkerBusy = false; ContinueApplying(); break;
+            case BackgroundWorkDone(var startedAt): OnBackgroundWorkDone(startedAt); break;
             case ViewRequest request: OnViewRequest(request); break;
             case BatchDurable: OnBatchDurable(); break;
             case CheckSpace: OnCheckSpace(); break;

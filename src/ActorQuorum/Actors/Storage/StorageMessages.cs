@@ -11,10 +11,7 @@ internal sealed record PersistWork(PersistRequest Persist) : StorageMessage;
 /// <summary>Committed entries to apply, in log order. <c>AwaitedIndexes</c> lists the entries that a caller is waiting for.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries, IReadOnlySet<long> AwaitedIndexes) : StorageMessage;
 
-internal sealed record BackgroundWorkDone : StorageMessage
-{
-    public static BackgroundWorkDone Instance { get; } = new();
-}
+internal sealed record BackgroundWorkDone(TimeSpan StartedAt) : StorageMessage;
 
 internal sealed record ApplyMore : StorageMessage
 {
