@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+using System.Formats.Tar;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Tests.Common;
+
+namespace ActorQuorum.EndToEnd.Tests.Releases;
+
+/// <summary>A released commit, taken from the repository's history.</summary>
+/// <param name="Commit">The abbreviated id of the commit.</param>
+/// <param name="Command">The name of its command-line program.</param>
+internal sealed record Release(string Commit, string Command)
+{
+    /// <summary>All releases, oldest first.</summary>
+    public static readonly IReadOnlyList<Release> All = [new("7681660", "actorquorum"), new("88709988", "aq")];
+
+    private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
+    private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
+
+    public static Release First => All[0];
+
+    public static Release Last => All[^1];
+
+    /// <summary>Writes the given files and directories of this release, or all of them, into <paramref name="folder"/>.</summary>
+    public async Task ExtractAsync(string folder, params IEnumerable<string> paths)
+    {
+        var archive = Path.Combine(folder, "release.tar");
+        var git = await CliProcess.RunAsync(
+            CliProcess.StartProgram("git", ["-C", Repository.Root, "archive", "--output", archive, Commit, .. paths]));
+        git.ExitCode.ShouldBe(0, $"Commit {Commit} cannot be read. In a shallow clone, run: git fetch --unshallow. {git}");
+        await TarFile.ExtractToDirectoryAsync(archive, folder, overwriteFiles: true);
+        File.Delete(archive);
+    }
+
+    /// <summary>Builds the command-line program of this release, and returns its library. The build is kept in <c>artifacts</c>.</summary>
+    public Task<string> BuildAsync() => s_builds.GetOrAdd(Commit, _ => new(BuildIfMissingAsync)).Value;
+
+    private async Task<string> BuildIfMissingAsync()
+    {
+        var output = Path.Combine(Repository.Root, "artifacts", "releases", Commit);
+        var library = Path.Combine(output, $"{Command}.dll");
+        if (File.Exists(library)) return library;
+
+        // Outside the repository, because today's build settings would apply to the old projects.
+        var source = Directory.CreateTempSubdirectory("actorquorum-release-");
+        try
+        {
+            await ExtractAsync(source.FullName);
+
+            // A security advisory about one of its packages must not keep an old release from building.
+            await using var build = CliProcess.StartProgram(
+                "dotnet", "build", Path.Combine(source.FullName, "src", "ActorQuorum.Cli"), "-c", "Release", "-o", $"{output}.tmp",
+                "--disable-build-servers", "-p:RunAnalyzers=false", "-p:NuGetAudit=false");
+            (await build.WaitForExitAsync(s_buildTimeout)).ShouldBe(0, build.ToString());
+            Directory.Move($"{output}.tmp", output);
+            return library;
+        }
+        finally
+        {
+            source.Delete(recursive: true);
+        }
+    }
+}
