@@ -14,4 +14,7 @@ internal interface ISnapshotSource
 
     /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>
     SnapshotDamagedException Damaged(string problem);
+
+    /// <summary>Creates an exception for data that has a valid checksum but a format that this release does not know.</summary>
+    NewerFormatException Newer(string problem);
 }

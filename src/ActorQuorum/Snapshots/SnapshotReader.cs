@@ -53,6 +53,8 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
 
     public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
 
+    public NewerFormatException Newer(string problem) => new(_path, _offset - _filled + _consumed, problem);
+
     /// <summary>Skips the rest of the state, but still verifies its checksums.</summary>
     public void Skip()
     {

@@ -56,7 +56,7 @@ internal static class StoreTargets
         store.Apply(100, Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }, Caller.Process));
         SerializeState(store);
     })
-    { ExpectedExceptions = [typeof(SnapshotDamagedException)] };
+    { ExpectedExceptions = [typeof(SnapshotDamagedException), typeof(NewerFormatException)] };
 
     /// <summary>Returns a store with keys, a deleted key, older versions, a lease and optionally users.</summary>
     public static KeyValueStore NewStore(bool withUsers)
@@ -149,5 +149,7 @@ internal static class StoreTargets
         }
 
         public SnapshotDamagedException Damaged(string what) => new("input", _at, what);
+
+        public NewerFormatException Newer(string what) => new("input", _at, what);
     }
 }

@@ -1,6 +1,7 @@
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using FsCheck;
 using FsCheck.Fluent;
@@ -127,7 +128,7 @@ public sealed class StateSnapshotTests
     }
 
     [Theory]
-    [InlineData("1 2 0 0 0", "format 1")]
+    [InlineData("0 2 0 0 0", "format 0")]
     [InlineData("2 0 0 0 0", "are inconsistent")]
     [InlineData("2 5 7 0 0", "are inconsistent")]
     [InlineData("2 5 0 1 0", "0 keys are live, but the header says 1")]
@@ -153,6 +154,26 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
+    public void A_state_of_format_1_is_read_with_its_history()
+    {
+        var expected = new KeyValueStore();
+        Run(expected, Put("a", "x"));
+        Run(expected, Put("a", "y"));
+
+        var store = Restore(new StateStream([1, 3, 0, 1, 2, (byte)'a', 3, 2, 2, 1, (byte)'y', 2, 2, 1, 1, (byte)'x', 0, 0]));
+
+        StateStream.Of(store).Bytes.ShouldBe(StateStream.Of(expected).Bytes);
+    }
+
+    [Fact]
+    public void A_state_of_a_newer_format_is_not_reported_as_damage()
+    {
+        const byte Newer = KeyValueRestore.NewestFormat + 1;
+        Should.Throw<NewerFormatException>(() => Restore(new StateStream([Newer, 1, 0, 0, 0])))
+            .Message.ShouldContain($"the state has format {Newer}");
+    }
+
+    [Fact]
     public void Damaged_data_throws_only_SnapshotDamagedException()
     {
         var whole = StateStream.Of(CreateStore(300)).Bytes;
@@ -160,7 +181,7 @@ public sealed class StateSnapshotTests
         for (var i = 0; i < 3_000; i++)
         {
             var damaged = whole.ToArray();
-            damaged[random.Next(damaged.Length)] ^= (byte)(1 << random.Next(8));
+            damaged[random.Next(1, damaged.Length)] ^= (byte)(1 << random.Next(8));
             try
             {
                 new KeyValueStore().BeginRestore().Read(new StateStream(damaged));

@@ -47,4 +47,6 @@ internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource
     }
 
     public SnapshotDamagedException Damaged(string what) => new("memory", _read, what);
+
+    public NewerFormatException Newer(string what) => new("memory", _read, what);
 }

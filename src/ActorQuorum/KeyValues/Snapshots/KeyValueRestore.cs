@@ -9,28 +9,34 @@ namespace ActorQuorum.KeyValues.Snapshots;
 /// <summary>Restores a store from a snapshot that <see cref="KeyValueCapture"/> wrote, and checks that the data is consistent.</summary>
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
+    /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
+    public const byte NewestFormat = 2;
+
+    /// <summary>The first format with leases, users and alarms.</summary>
+    private const byte FormatWithLeases = 2;
+
     private readonly List<KeyVersion> _versions = [];
     private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
+    private bool _hasLeases;
     private long _revision;
     private long _compacted;
 
-    public readonly record struct Head(long Revision, long Compacted, long Live);
+    public readonly record struct Head(byte Format, long Revision, long Compacted, long Live);
 
     public static Head ReadHead(ISnapshotSource source)
     {
         Span<byte> format = stackalloc byte[1];
         source.Read(format);
-        if (format[0] != KeyValueCapture.Format)
+        if (format[0] == 0) throw source.Damaged("the state has format 0, which does not exist");
+        if (format[0] > NewestFormat)
         {
-            throw source.Damaged(
-                $"the state has format {format[0]}, but this release only reads format {KeyValueCapture.Format}; "
-                + "a newer version may have written it");
+            throw source.Newer($"the state has format {format[0]}, but this release only reads formats 1 to {NewestFormat}");
         }
 
-        var head = new Head(source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
+        var head = new Head(format[0], source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
             ? head
             : throw source.Damaged($"revision {head.Revision}, compacted {head.Compacted} and {head.Live} keys are inconsistent");
@@ -39,7 +45,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     public void Read(ISnapshotSource source)
     {
         var head = ReadHead(source);
-        (_revision, _compacted) = (head.Revision, head.Compacted);
+        (_revision, _compacted, _hasLeases) = (head.Revision, head.Compacted, head.Format >= FormatWithLeases);
         var builder = new KeyIndexBuilder();
         byte[]? previous = null;
         while (source.ReadNumber() is > 0 and var lengthPlusOne)
@@ -62,9 +68,13 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             throw source.Damaged($"{builder.Live} keys are live, but the header says {head.Live}");
         }
 
-        var leases = ReadLeases(source);
-        _auth = AuthState.ReadFrom(source);
-        _alarms = AlarmSet.ReadFrom(source);
+        var leases = _hasLeases ? ReadLeases(source) : LeaseTable.Restored([]);
+        if (_hasLeases)
+        {
+            _auth = AuthState.ReadFrom(source);
+            _alarms = AlarmSet.ReadFrom(source);
+        }
+
         var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted);
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
@@ -116,9 +126,9 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         return newest ?? throw source.Damaged("a key has no version");
     }
 
-    private static KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
+    private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
-        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), source.ReadId());
+        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), _hasLeases ? source.ReadId() : 0);
         var value = source.ReadBytes(source.ReadNumber(), "a value");
         var isTombstone = version == 0;
         if (isTombstone ? createRevision != 0 || lease != 0 || value.Length > 0 : createRevision == 0 || createRevision > revision)
