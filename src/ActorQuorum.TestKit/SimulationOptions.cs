@@ -38,6 +38,9 @@ internal sealed record SimulationOptions
     /// </summary>
     public bool Changes { get; init; }
 
+    /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
+    public bool Upgrades { get; init; }
+
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
+using ActorQuorum.Features;
+using ActorQuorum.KeyValues;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Invariants.Clients;
@@ -67,7 +69,7 @@ internal sealed class SimulationRun
         TimeSpan? checkInterval = AllowedFaults.Contains(FaultKind.FlipBit)
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
             : null;
-        Cluster = new(options.Nodes, options.Seed, node => limits(node with
+        Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, node => limits(node with
         {
             Snapshot = snapshots ?? node.Snapshot,
             Compaction = _compaction ?? node.Compaction,
@@ -114,8 +116,10 @@ internal sealed class SimulationRun
         var nemesis = new Nemesis(Cluster, _options.Seed, AllowedFaults);
         Faults = nemesis.Faults;
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
+        var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
         changes?.Stop();
+        upgrade?.Finish();
         nemesis.Stop();
         (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
         Settle();
@@ -230,6 +234,10 @@ internal sealed class SimulationRun
         if (!Linearizability.IsLinearizable) throw new GuaranteeViolationException("Linearizability", Linearizability.ToString());
     }
 
+    /// <summary>Whether the level has risen, or cannot rise because a member is not running.</summary>
+    private bool HasFinalLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
+        && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
+
     private void Settle()
     {
         try
@@ -248,6 +256,7 @@ internal sealed class SimulationRun
             Cluster.RunUntil(() => Cluster.Members.All(node => node.CanVote), "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
+            Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
             foreach (var watcher in _watchers) watcher.StartCatchingUp();
             Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
 

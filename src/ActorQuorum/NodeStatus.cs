@@ -45,4 +45,8 @@ public sealed record NodeStatus
     /// <summary>Whether this node can vote and counts toward a quorum.</summary>
     /// <remarks>A node with a new data directory cannot vote until the other members have accepted it.</remarks>
     public bool CanVote { get; init; }
+
+    /// <summary>The cluster's feature level, as far as this node has applied the log.</summary>
+    /// <remarks>The level rises when all members run a release that supports a higher one. It never falls.</remarks>
+    public int FeatureLevel { get; init; }
 }

@@ -65,6 +65,9 @@ public enum QuorumError
     /// Nothing was changed.
     /// </summary>
     Refused,
+
+    /// <summary>The request needs a feature level that the cluster has not reached. Nothing was changed. Upgrade all members.</summary>
+    UpgradeNeeded,
 }
 
 /// <summary>Thrown when a request fails.</summary>

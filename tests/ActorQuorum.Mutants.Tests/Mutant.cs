@@ -44,6 +44,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether clients use leases during the simulation.</summary>
     public bool Leases { get; init; }
 
+    /// <summary>Whether the nodes are upgraded during the simulation.</summary>
+    public bool Upgrades { get; init; }
+
     public bool Compacts { get; init; }
 
     /// <summary>The names of the faults to inject. If empty, all faults are enabled.</summary>

@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues.Etcd;
 using Member = ActorQuorum.KeyValues.Etcd.Member;
@@ -23,7 +24,7 @@ internal static class ClusterJoinCheck
 
     /// <summary>Returns the options, with <c>Join</c> set if this node is joining for the first time.</summary>
     /// <exception cref="CommandFailedException">
-    /// The endpoint does not respond, belongs to another cluster, or has not added this node yet.
+    /// The endpoint does not respond, belongs to another cluster, needs a newer release, or has not added this node yet.
     /// </exception>
     public static async Task<NodeOptions> PrepareAsync(NodeOptions options, string endpoint)
     {
@@ -41,6 +42,14 @@ internal static class ClusterJoinCheck
         catch (CommandFailedException e)
         {
             throw new CommandFailedException(e.ExitCode, $"{options.Name} cannot join: {e.Message}", e);
+        }
+
+        if (answer.FeatureLevel > FeatureLevel.Current)
+        {
+            throw new CommandFailedException(
+                ExitCode.Failed,
+                $"{options.Name} cannot join: the cluster at {endpoint} is at feature level {answer.FeatureLevel}, "
+                + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
         }
 
         if (previousJoin is not null)

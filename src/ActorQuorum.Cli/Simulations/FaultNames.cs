@@ -15,21 +15,24 @@ internal static class FaultNames
     /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
     private const string Members = "members";
 
-    public static string All => string.Join(", ", ByName.Keys.Append(Members).Order(StringComparer.Ordinal));
+    /// <summary>The name that enables a rolling upgrade.</summary>
+    private const string Upgrades = "upgrades";
+
+    public static string All => string.Join(", ", ByName.Keys.Concat([Members, Upgrades]).Order(StringComparer.Ordinal));
 
     /// <summary>Parses names that are separated by commas, or <c>all</c> or <c>none</c>.</summary>
     /// <returns>
-    /// The faults, and a predicate that returns whether a seed's run includes membership changes. With <c>all</c>, it is true only
-    /// for even seeds, because some bugs appear only with a fixed membership.
+    /// The faults, and predicates that return whether a seed's run includes membership changes and an upgrade. With <c>all</c>, only
+    /// some seeds include them, because some bugs appear only with a fixed membership or release.
     /// </returns>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
-    public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers) Parse(string text)
+    public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers, Predicate<ulong> Upgrades) Parse(string text)
     {
-        if (text == "all") return (Nemesis.All, seed => seed % 2 == 0);
-        if (text == "none") return ([], _ => false);
+        if (text == "all") return (Nemesis.All, seed => seed % 2 == 0, seed => seed % 3 == 0);
+        if (text == "none") return ([], _ => false, _ => false);
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var changesMembers = names.Contains(Members);
-        return ([.. names.Where(name => name != Members).Select(ParseFault)], _ => changesMembers);
+        var (changesMembers, upgrades) = (names.Contains(Members), names.Contains(Upgrades));
+        return ([.. names.Where(name => name is not (Members or Upgrades)).Select(ParseFault)], _ => changesMembers, _ => upgrades);
     }
 
     /// <summary>Parses the names of faults for the constant election.</summary>

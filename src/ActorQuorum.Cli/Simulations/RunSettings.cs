@@ -10,7 +10,8 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 {
     public const int MaxNodes = 15;
 
-    private readonly (ImmutableArray<FaultKind> Allowed, Predicate<ulong> ChangesMembers) _faults = FaultNames.Parse(Faults);
+    private readonly (ImmutableArray<FaultKind> Allowed, Predicate<ulong> ChangesMembers, Predicate<ulong> Upgrades) _faults =
+        FaultNames.Parse(Faults);
 
     public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
 
@@ -21,6 +22,7 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         Duration = Duration,
         Faults = _faults.Allowed,
         Changes = _faults.ChangesMembers(seed),
+        Upgrades = _faults.Upgrades(seed),
         Compacts = true,
         CompactsItself = true,
         Snapshots = true,

@@ -18,6 +18,8 @@ internal sealed record Propose(long RequestId, ReadOnlyMemory<byte> Payload) : R
 {
     /// <summary>The only term in which the command may enter the log; zero for any term.</summary>
     public long OnlyInTerm { get; init; }
+
+    public EntryKind Kind { get; init; } = EntryKind.Command;
 }
 
 /// <summary>A client needs an index for a linearizable read.</summary>

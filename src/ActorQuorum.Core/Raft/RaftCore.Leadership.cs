@@ -59,7 +59,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        var entry = AppendOwn(EntryKind.Command, propose.Payload);
+        var entry = AppendOwn(propose.Kind, propose.Payload);
         _effects.Accepted.Add(new(propose.RequestId, entry.Index, entry.Term));
     }
 

@@ -26,7 +26,7 @@ internal sealed class ClusterObserver
         _members.Clear();
         foreach (var member in members) _members.Add(member.Info.Id, member);
         _leaderlessSince = status.Leader.IsNone ? _leaderlessSince ?? now : null;
-        return CreateOverview(status, members, new(members, status.Self.Id, now - _leaderlessSince, survey.Alarms, GetName));
+        return CreateOverview(status, members, new(members, status, now - _leaderlessSince, survey.Alarms, GetName));
     }
 
     private ClusterOverview CreateOverview(NodeStatus status, List<ObservedMember> members, HealthReport report)
@@ -44,6 +44,7 @@ internal sealed class ClusterObserver
             Members = { members.Select(member => CreateOverview(member, commitIndex)) },
             Elections = { ElectionTimeline.Merge(members, GetName) },
             Revision = status.Revision,
+            FeatureLevel = status.FeatureLevel,
         };
         if (!status.Leader.IsNone && overview.Elections.FirstOrDefault(election => election.Term == status.Term) is { } election)
             overview.LedMs = election.AgeMs;
@@ -69,6 +70,7 @@ internal sealed class ClusterObserver
 
         overview.Answers = true;
         overview.Version = summary.Version;
+        overview.SupportedLevel = member.SupportedLevel ?? 0;
         overview.UptimeMs = (long)summary.Uptime.TotalMilliseconds;
         overview.Lag = commitIndex - summary.AppliedIndex;
         overview.StateSizeBytes = summary.StateSizeBytes;

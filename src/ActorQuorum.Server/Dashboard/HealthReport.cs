@@ -19,10 +19,10 @@ internal sealed class HealthReport
 
     /// <summary><paramref name="leaderless"/> is how long this node has been without a leader, or null if it has one.</summary>
     public HealthReport(
-        IReadOnlyList<ObservedMember> members, MemberId self, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> getName)
+        IReadOnlyList<ObservedMember> members, NodeStatus status, TimeSpan? leaderless, AlarmSet alarms, Func<MemberId, string> getName)
     {
         (_members, _getName) = (members, getName);
-        if (members.All(member => member.Info.Id != self))
+        if (members.All(member => member.Info.Id != status.Self.Id))
         {
             (Health, Headline, Explanation) =
                 (Health.Bad, "This node was removed from the cluster", "Stop it, or add it again. Use another node's page.");
@@ -31,7 +31,8 @@ internal sealed class HealthReport
 
         foreach (var alarm in alarms.Activated) Add(alarm, isActivatedByClient: true);
         foreach (var alarm in alarms.Raised) Add(alarm, isActivatedByClient: false);
-        CheckMembers();
+        CheckMembers(status.FeatureLevel);
+        CheckReleases(status.FeatureLevel);
         CheckSpace();
         (Health, Headline, Explanation) = leaderless is { } time ? WithoutLeader(time) : WithLeader();
         _notices.Sort((one, other) => other.Severity.CompareTo(one.Severity));
@@ -97,12 +98,16 @@ internal sealed class HealthReport
                 $"A majority is connected, but has not elected a leader for {time.TotalSeconds:0} s. Check the members' logs.");
     }
 
-    private void CheckMembers()
+    private void CheckMembers(int level)
     {
         foreach (var member in _members)
         {
             var (name, peer) = (_getName(member.Info.Id), member.Info.PeerAddress);
-            if (member.Summary is { CanVote: false } && !member.Info.IsLearner)
+            if (member.SupportedLevel < level)
+                Add(
+                    Health.Impaired, $"{name} runs a release that is too old for this cluster.",
+                    $"Upgrade it. It supports feature level {member.SupportedLevel}, and the cluster is at level {level}.");
+            else if (member.Summary is { CanVote: false } && !member.Info.IsLearner)
                 Add(
                     Health.Impaired, $"{name} has a new data directory and cannot vote yet.",
                     "Wait until a majority of the others has accepted it.");
@@ -113,10 +118,17 @@ internal sealed class HealthReport
             else if (member.Summary is null)
                 Add(Health.Impaired, $"{name} cannot be reached.", $"Start it, or check the network between this node and {peer}.");
         }
+    }
 
+    private void CheckReleases(int level)
+    {
         string[] versions = [.. _members.Select(member => member.Summary?.Version).OfType<string>().Distinct()];
         if (versions.Length > 1)
             Add(Health.Good, $"The members are running different versions: {string.Join(", ", versions)}.", "Finish the upgrade soon.");
+        if (!_members.Any(member => member.SupportedLevel > level)) return;
+        var awaited = string.Join(", ", _members.Where(member => !(member.SupportedLevel > level)).Select(each => _getName(each.Info.Id)));
+        if (awaited.Length > 0)
+            Add(Health.Good, $"The cluster is still at feature level {level}.", $"The level rises once a newer release runs on {awaited}.");
     }
 
     private void CheckSpace()

@@ -22,6 +22,9 @@ internal sealed class ObservedMember
     /// <summary>The member's latest state, or null if it is not responding.</summary>
     public NodeSummary? Summary { get; private set; }
 
+    /// <summary>The highest feature level that the member supports, or null if it is not connected.</summary>
+    public int? SupportedLevel { get; private set; }
+
     /// <summary>The member's role, or why it does not answer.</summary>
     public string Role => Summary switch
     {
@@ -46,7 +49,7 @@ internal sealed class ObservedMember
 
     public void Add(SurveyedMember surveyed, TimeSpan now)
     {
-        (Info, _isConnected) = (surveyed.Member, surveyed.IsConnected);
+        (Info, _isConnected, SupportedLevel) = (surveyed.Member, surveyed.IsConnected, surveyed.SupportedLevel);
         if (surveyed.Summary is { } summary)
         {
             // A restart resets the member's counters, so discard the earlier samples.

@@ -32,7 +32,11 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
             await node.QueryAsync(Probe, Consistency.Linearizable, context.CancellationToken);
         }
 
-        return new MemberListResponse { Header = Header, Members = { ToWire(node.Status.Members, context) } };
+        var status = node.Status;
+        return new MemberListResponse
+        {
+            Header = Header, Members = { ToWire(status.Members, context) }, FeatureLevel = (uint)status.FeatureLevel,
+        };
     }
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)

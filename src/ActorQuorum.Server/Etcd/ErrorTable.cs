@@ -56,6 +56,8 @@ internal static class ErrorTable
         QuorumError.UnknownProcessor => new(StatusCode.Unimplemented, "actorquorum: there is no processor with this name"),
         QuorumError.ProcessorFailed => new(StatusCode.Aborted, "actorquorum: the processor failed, and its changes were discarded"),
         QuorumError.Refused => new(StatusCode.InvalidArgument, "actorquorum: the request was refused"),
+        QuorumError.UpgradeNeeded =>
+            new(StatusCode.FailedPrecondition, "actorquorum: the request needs a higher feature level; upgrade all members"),
         _ => new(StatusCode.Internal, $"actorquorum: {error}, an error that etcd's API does not define"),
     };
 

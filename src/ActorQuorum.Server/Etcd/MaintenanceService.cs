@@ -1,5 +1,6 @@
 using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
@@ -104,6 +105,8 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             IsLearner = status.Members.Any(member => member.Id == status.Self.Id && member.IsLearner),
             ProductVersion = ProductVersion.Text,
             DataDirectory = (node as IStoredNode)?.DataDirectory ?? "",
+            FeatureLevel = (uint)status.FeatureLevel,
+            SupportedFeatureLevel = FeatureLevel.Current,
         };
         if (status.Leader.IsNone)
         {

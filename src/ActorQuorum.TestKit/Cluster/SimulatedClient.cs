@@ -99,6 +99,10 @@ internal sealed class SimulatedClient(
             history.Add(new(number, input, calledAt.Ticks));
             cluster.Coverage.Unknown++;
         }
+        else if (request.Error == QuorumError.UpgradeNeeded)
+        {
+            cluster.Coverage.UpgradesNeeded++;
+        }
 
         Start();
     }

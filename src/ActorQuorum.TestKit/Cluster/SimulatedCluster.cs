@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
+using ActorQuorum.KeyValues;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Invariants.Members;
 using ActorQuorum.TestKit.Network;
@@ -34,6 +35,14 @@ public sealed partial class SimulatedCluster
     public SimulatedCluster(
         int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
         Action<QuorumBuilder>? build = null)
+        : this(CommandSet.Current, nodes, seed, configure, logger, build)
+    {
+    }
+
+    /// <summary>Starts a cluster whose nodes, including those added later, first run <paramref name="release"/>.</summary>
+    internal SimulatedCluster(
+        CommandSet release, int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
+        Action<QuorumBuilder>? build = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
@@ -53,6 +62,7 @@ public sealed partial class SimulatedCluster
             var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, logger ?? NullLogger.Instance)
             {
                 RepairRequested = Repair,
+                InstalledRelease = release,
             };
             build?.Invoke(node.Builder);
             return node;

@@ -120,6 +120,18 @@ public sealed partial class SimulatedNode
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
 
+    /// <summary>The release that the node runs from its next start.</summary>
+    internal CommandSet InstalledRelease { get; set; } = CommandSet.Current;
+
+    /// <summary>The release that the node was last started with.</summary>
+    internal CommandSet Release { get; private set; } = CommandSet.Current;
+
+    /// <summary>The highest feature level among the releases that the node has run.</summary>
+    internal int HighestReleaseLevel { get; private set; }
+
+    /// <summary>The feature level that the node has applied. The node must be running.</summary>
+    internal int Level => Store.Level;
+
     internal Action<SimulatedNode>? RepairRequested { get; init; }
 
     /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
@@ -170,12 +182,28 @@ public sealed partial class SimulatedNode
     /// <exception cref="IOException">The disk is damaged.</exception>
     internal void Start()
     {
+        try
+        {
+            StartProcess();
+        }
+        catch (NewerFormatException) when (InstalledRelease == SimulatedReleases.Older)
+        {
+            // The operator does what the error says.
+            _invariants.Features.FoundTooOld(this, InstalledRelease);
+            InstalledRelease = SimulatedReleases.Newer;
+            StartProcess();
+        }
+    }
+
+    private void StartProcess()
+    {
         var drift = _clock.DriftPerMillion;
         _clock = new(_simulation) { DriftPerMillion = drift };
         var process = new SimulatedProcess(_simulation, Number, _clock, () => MaxTurnDelay);
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
         {
             QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
+            Commands = InstalledRelease,
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Identity = NodeIdentity.Find(Disk, _options);
@@ -186,13 +214,14 @@ public sealed partial class SimulatedNode
             () => Actors is { View.Core: { CanVote: false } or { Leader.IsNone: true } });
         var previousLog = RecordedLog;
         (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
+        (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
         Actors = NodeActors.Start(
             process.CreateEnvironment(_options.Limits.TurnMessages, () => DiskLatency), CreateSetup(storage, log, store, peers));
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
-        _network.Connect(new(Number, CreatePeerOptions(storage), Actors, peers.IsPeer, process, _invariants));
+        _network.Connect(new(Number, CreatePeerOptions(storage, store), Actors, peers.IsPeer, process, _invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>
@@ -274,13 +303,15 @@ public sealed partial class SimulatedNode
         Logger = _logger,
     };
 
-    private PeerOptions CreatePeerOptions(NodeStorage storage) => new()
+    private PeerOptions CreatePeerOptions(NodeStorage storage, KeyValueStore store) => new()
     {
         ClusterId = storage.ClusterId,
         Self = Id,
         Incarnation = storage.Incarnation,
         Process = _simulation.Random.Next() | 1,
         Contact = new(Name, Name, 1, 0),
+        SupportedLevel = store.Commands.SupportedLevel,
+        ClusterLevel = () => store.Level,
     };
 
     /// <summary>Returns a new data directory id. As in production, later ids are higher.</summary>

@@ -1,6 +1,7 @@
 using ActorQuorum.Actors.Requests;
 using ActorQuorum.Actors.Startup;
 using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -53,7 +54,9 @@ public sealed class SimulatedRequest
         // A client that has timed out ignores the answer.
         if (Error is not null) return;
         Core.Invariant.Check(_result is null, "a request was answered twice");
-        if (result.Revision < _minRevision)
+
+        // A node refuses an unknown command without looking at its state.
+        if (result.Revision < _minRevision && result.Code != Refusal.UnknownCommand.Code)
         {
             throw new GuaranteeViolationException(
                 "AnswerIsFresh",

@@ -57,6 +57,9 @@ internal sealed class Nemesis
         _actions.EndAll();
     }
 
+    /// <summary>Kills a node and starts it again after a while, unless a fault has already taken it down.</summary>
+    public void Restart(SimulatedNode node, TimeSpan downtime) => _actions.TakeDown(node, CrashMode.ProcessOnly, downtime);
+
     private void StartFault()
     {
         if (_isStopped || _weighted.IsEmpty) return;

@@ -63,6 +63,15 @@ internal sealed record CoverageCounts
     /// <summary>The number of nodes that joined with an empty disk.</summary>
     public long Joins { get; set; }
 
+    /// <summary>The number of times that a newer or an older release was installed on a node.</summary>
+    public long Installations { get; set; }
+
+    /// <summary>The number of times that a node stopped, or did not start, because its release was too old.</summary>
+    public long TooOld { get; set; }
+
+    /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
+    public long UpgradesNeeded { get; set; }
+
     public long Answered { get; set; }
 
     /// <summary>The number of client operations answered by nodes that joined later.</summary>
@@ -113,6 +122,9 @@ internal sealed record CoverageCounts
         Changes += other.Changes;
         JointChanges += other.JointChanges;
         Joins += other.Joins;
+        Installations += other.Installations;
+        TooOld += other.TooOld;
+        UpgradesNeeded += other.UpgradesNeeded;
         Answered += other.Answered;
         AnsweredByNewcomers += other.AnsweredByNewcomers;
         Unknown += other.Unknown;

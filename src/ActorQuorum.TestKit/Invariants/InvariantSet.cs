@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants.Clients;
@@ -41,6 +42,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage), Locks = new(simulation, Coverage),
+            Features = new(nodes, Committed, Coverage),
             .. _perStep,
         ];
     }
@@ -54,6 +56,8 @@ internal sealed class InvariantSet
     public LeasesLastTheirTtl Leases { get; }
 
     public LocksAreExclusive Locks { get; }
+
+    public FeaturesWaitForAll Features { get; }
 
     public CoverageCounts Coverage { get; } = new();
 
@@ -70,6 +74,7 @@ internal sealed class InvariantSet
     {
         Recorder?.Stepped(node);
         Failures.Check(node);
+        if (node.Failure is ReleaseTooOldException) Features.FoundTooOld(node, node.Release);
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
         var before = _lastViews.GetValueOrDefault(node.Number);

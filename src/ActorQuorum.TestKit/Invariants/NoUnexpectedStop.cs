@@ -1,14 +1,15 @@
+using ActorQuorum.Features;
 using ActorQuorum.Processors;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>A node stops itself only because of a disk error or a missing processor. Any other reason is a bug.</summary>
+/// <summary>A node stops itself only because of a disk error, a missing processor or an old release. Any other reason is a bug.</summary>
 internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
-        if (node.Failure is { } failure and not (IOException or MissingProcessorException))
+        if (node.Failure is { } failure and not (IOException or MissingProcessorException or ReleaseTooOldException))
             Require(false, $"{node.Name} stopped itself: {failure}");
     }
 }

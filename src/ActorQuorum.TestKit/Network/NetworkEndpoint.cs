@@ -29,8 +29,10 @@ internal sealed class NetworkEndpoint(
 
     private InvariantSet Cluster => cluster;
 
-    public MessageHeader HeaderTo(MemberId member) =>
-        new(identity.ClusterId, identity.Self, member, identity.Incarnation, identity.Process) { Contact = identity.Contact };
+    public MessageHeader HeaderTo(MemberId member) => identity.CreateHeader(member);
+
+    /// <summary>The feature level that each member supports, according to its last message since its connection was lost.</summary>
+    public Dictionary<MemberId, int> SupportedLevels { get; } = [];
 
     /// <summary>Sends a message to the actor that handles its type, as in production.</summary>
     public void Deliver(MemberId from, PeerMessage message)
@@ -44,7 +46,18 @@ internal sealed class NetworkEndpoint(
         actor.Tell(PeerRouting.ToActorMessage(from, message));
     }
 
-    public void NotifyPeerLost(MemberId peer) => actors.Node.Tell(new PeerLost(peer));
+    public void NotifyPeerLost(MemberId peer)
+    {
+        SupportedLevels.Remove(peer);
+        actors.Node.Tell(new PeerLost(peer));
+    }
+
+    /// <summary>Records the sender's level, and returns whether the real <see cref="PeerGate"/> accepts its release.</summary>
+    public bool AcceptsRelease(in MessageHeader header)
+    {
+        SupportedLevels[header.From] = header.SupportedLevel;
+        return PeerGate.ValidateRelease(identity, header) is null;
+    }
 
     /// <summary>
     /// Returns whether the real <see cref="PeerGate"/> accepts the sender's identity. The result is cached, because an identity is
@@ -53,7 +66,7 @@ internal sealed class NetworkEndpoint(
     public bool Admits(NetworkEndpoint caller)
     {
         if (_admitted.TryGetValue(caller, out var known)) return known;
-        var isAdmitted = PeerGate.Validate(identity, caller.HeaderTo(identity.Self), isKnown: true) is null;
+        var isAdmitted = PeerGate.ValidateIdentity(identity, caller.HeaderTo(identity.Self)) is null;
         if (isAdmitted && caller.Cluster != Cluster)
             throw new GuaranteeViolationException(
                 nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");

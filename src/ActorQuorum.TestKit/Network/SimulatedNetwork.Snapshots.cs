@@ -49,9 +49,11 @@ internal sealed partial class SimulatedNetwork
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
         var delay = _links.RandomDelay(link.From, link.To, transmission: transmission);
         var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
+        var header = source.HeaderTo(link.To);
         target.Process.After(delay, () =>
         {
-            var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From);
+            var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From)
+                || !target.AcceptsRelease(header);
             Recorder?.Arrived(sent, isLost);
             if (isLost) return;
             target.Process.Trace(TraceKind.Delivery, source.Number);

@@ -48,6 +48,10 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
 
+    /// <summary>Returns the highest feature level that <paramref name="member"/> has reported to <paramref name="observer"/>.</summary>
+    public int? GetSupportedLevel(MemberId observer, MemberId member) =>
+        _endpoints.TryGetValue(observer, out var endpoint) && endpoint.SupportedLevels.TryGetValue(member, out var level) ? level : null;
+
     /// <summary>Closes the connections between two nodes. Both are notified, and messages between them are lost.</summary>
     public void Disconnect(MemberId member, MemberId other)
     {
@@ -131,9 +135,10 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
     {
         var sent = Recorder?.Sent(link.From, link.To, message, delay);
+        var header = _endpoints[link.From].HeaderTo(link.To);
         receiver.Process.After(delay, () =>
         {
-            var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From);
+            var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From) || !receiver.AcceptsRelease(header);
             Recorder?.Arrived(sent, isLost);
             if (isLost) return;
             receiver.Process.Trace(TraceKind.Delivery, _endpoints.TryGetValue(link.From, out var sender) ? sender.Number : 0);

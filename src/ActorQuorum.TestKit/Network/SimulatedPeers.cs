@@ -39,4 +39,6 @@ internal sealed class SimulatedPeers(
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member));
+
+    public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Wire;
 using Google.Protobuf;
 
@@ -19,7 +20,7 @@ internal enum AnnouncementVerdict
 
     Malformed,
 
-    /// <summary>The sender uses a different protocol version.</summary>
+    /// <summary>The sender uses a version of the protocol that this node does not read.</summary>
     OtherVersion,
 
     OtherCluster,
@@ -36,7 +37,7 @@ internal static class AnnouncementCodec
 
     public static byte[] Encode(ulong clusterId, VotingMember self) => new Announcement
     {
-        ProtocolVersion = PeerGate.ProtocolVersion,
+        ProtocolVersion = PeerProtocol.Oldest,
         ClusterId = clusterId,
         Id = self.Id.Value,
         Name = self.Name,
@@ -77,7 +78,7 @@ internal static class AnnouncementCodec
         // Every protocol version sets these two fields.
         { ProtocolVersion: 0 } or { ClusterId: 0 } => AnnouncementVerdict.Malformed,
         _ when announcement.ClusterId != clusterId => AnnouncementVerdict.OtherCluster,
-        _ when announcement.ProtocolVersion != PeerGate.ProtocolVersion => AnnouncementVerdict.OtherVersion,
+        { ProtocolVersion: < PeerProtocol.Oldest or > PeerProtocol.Newest } => AnnouncementVerdict.OtherVersion,
         _ when announcement.Id == self.Value => AnnouncementVerdict.Own,
         _ => AnnouncementVerdict.Taken,
     };

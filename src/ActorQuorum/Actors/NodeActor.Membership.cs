@@ -17,6 +17,10 @@ internal sealed partial class NodeActor
     private ImmutableArray<MemberId> _connected = [];
     private Membership _membership = Membership.Empty;
 
+    /// <summary>The members of the latest configuration. Until the core has reported one, they come from the node's settings.</summary>
+    private IEnumerable<MemberId> MemberIds =>
+        _membership.Members.IsEmpty ? view.FirstMembers.Select(member => member.Id) : _membership.Members.Select(member => member.Id);
+
     private void ProposeChange(Request request)
     {
         if (!MembershipChange.TryDecode(request.Payload.Span, out var change))

@@ -50,6 +50,11 @@ internal sealed partial class NodeActor
             request.Stage = RequestStage.InStorage;
             context.Storage.Tell(new ViewRequest(0, [request.Id]));
         }
+        else if (NeedsHigherLevel(request) && !view.IsDetached)
+        {
+            if (Levels.IsBlocked(request.Payload, MemberIds)) FailForLevel(request);
+            else _pending.Defer(request);
+        }
         else if (view.Core.Leader == self)
         {
             RouteToCore(request);
@@ -74,6 +79,10 @@ internal sealed partial class NodeActor
             request.ForwardedTo = view.Core.Leader;
         }
     }
+
+    private bool NeedsHigherLevel(Request request) => request.Kind == RequestKind.Command && !Levels.Admits(request.Payload);
+
+    private void FailForLevel(Request request) => Fail(request, QuorumError.UpgradeNeeded, Levels.Explain(request.Payload, MemberIds));
 
     private void RouteToCore(Request request)
     {
@@ -108,6 +117,7 @@ internal sealed partial class NodeActor
             OnExpiryRefused(refused);
             _compaction.Refused(refused);
             _alarm.Refused(refused);
+            Levels.Refused(refused);
             return;
         }
 
@@ -197,7 +207,9 @@ internal sealed partial class NodeActor
     private void FailOverdue(Request request)
     {
         var timeout = $"{request.Timeout.TotalSeconds:0.###} s";
-        if (ExplainWait(request) is { } reason)
+        if (request.Stage == RequestStage.Waiting && !view.Core.Leader.IsNone && NeedsHigherLevel(request))
+            FailForLevel(request);
+        else if (ExplainWait(request) is { } reason)
             Fail(request, QuorumError.UnknownProcessor, reason);
         else if (request is { Stage: RequestStage.Waiting, Kind: RequestKind.Command } && IsLeading && ValidateSpace(request) is { } why)
             Fail(request, QuorumError.NoSpace, why);

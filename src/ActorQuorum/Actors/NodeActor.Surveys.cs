@@ -28,16 +28,17 @@ internal sealed partial class NodeActor
             ++_lastSurvey, context.Now + s_surveyTimeout, members => answer(new(members, Alarms?.Invoke() ?? AlarmSet.None)));
         foreach (var member in view.Status.Members)
         {
+            var level = Levels.GetSupportedLevel(member.Id);
             if (member.Id == self)
             {
-                survey.Add(new(member, IsConnected: true, Summarize()), expectsReply: false);
+                survey.Add(new(member, IsConnected: true, Summarize()) { SupportedLevel = level }, expectsReply: false);
                 continue;
             }
 
             // Do not query disconnected members. The transport reconnects to them on its own.
             var isConnected = peers.GetConnectionStatus(member.Id).IsConnected;
             var isAsked = isConnected && _surveys.Count < MaxSurveys && peers.Send(member.Id, new SummaryRequest(survey.Number));
-            survey.Add(new(member, isConnected, Summary: null), isAsked);
+            survey.Add(new(member, isConnected, Summary: null) { SupportedLevel = level }, isAsked);
         }
 
         if (!survey.TryComplete(context.Now)) _surveys.Add(survey);

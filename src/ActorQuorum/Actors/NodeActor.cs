@@ -3,6 +3,7 @@ using ActorQuorum.Actors.Requests;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.Actors.Upgrades;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Files;
 using ActorQuorum.Hosting;
@@ -31,6 +32,8 @@ internal sealed partial class NodeActor(
     private long _lastTermWithLeader;
 
     public required LeaderlessLog Leaderless { get; init; }
+
+    public required LevelRollout Levels { get; init; }
 
     /// <summary>Rejects invalid commands before they reach the log. Null if the state machine accepts all commands.</summary>
     public CommandValidator? Validate { get; init; }
@@ -81,6 +84,7 @@ internal sealed partial class NodeActor(
         CheckProcessorsAsLeader(before, turn.Status);
         RestartLeases(before, turn.Status);
         RestartLeaderCommands(before, turn.Status);
+        if (turn.Status.Leader != before.Leader) RaiseLevel();
         foreach (var change in turn.RoleChanges)
         {
             roles.Write(change);
@@ -133,6 +137,11 @@ internal sealed partial class NodeActor(
         return !leader.IsNone && (leader != previousLeader || (!turn.Refused.IsEmpty && leader != self));
     }
 
+    private void RaiseLevel()
+    {
+        if (IsLeading && !Levels.IsComplete && Levels.Advance(MemberIds, view.Core.Term) is { } entry) context.Election.Tell(entry);
+    }
+
     private void OnPeerMessage(MemberId from, PeerMessage message)
     {
         switch (message)
@@ -167,6 +176,8 @@ internal sealed partial class NodeActor(
         if (view.DiskSpace != DiskSpace.Enough || IsMemoryLow) context.Storage.Tell(CheckSpace.Instance);
         if (context.IsMarkDue) context.Storage.Tell(MarkLog.Instance);
         DisconnectRemovedMembers();
+        Levels.LogLevel();
+        RaiseLevel();
         ExpireLeases();
         CompactIfDue();
         WatchSpace();

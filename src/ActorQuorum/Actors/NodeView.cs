@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.Metrics;
 using ActorQuorum.Roles;
@@ -41,6 +42,9 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>The state machine's revision after the last applied command.</summary>
     public long Revision => tally.Revision;
 
+    /// <summary>Returns the feature level after the last applied entry.</summary>
+    public Func<int> Level { get; init; } = static () => FeatureLevel.Initial;
+
     public NodeStatus Status
     {
         get
@@ -62,6 +66,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
                 StateSizeBytes = tally.StateSizeBytes,
                 StateQuotaBytes = tally.StateQuotaBytes,
                 CanVote = core.CanVote,
+                FeatureLevel = Level(),
             };
         }
     }

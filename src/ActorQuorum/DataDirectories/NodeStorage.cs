@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Log;
@@ -89,8 +90,9 @@ internal sealed class NodeStorage : IDisposable
         try
         {
             notes.AddRange(recovered.Notes);
-            var snapshot = snapshots.Restore(machine, notes);
             var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
+            ThrowIfLevelUnsupported(group.Entries, directory, machine.Commands.SupportedLevel);
+            var snapshot = snapshots.Restore(machine, notes);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             log.TakeTrimJob()?.Invoke();
@@ -103,6 +105,18 @@ internal sealed class NodeStorage : IDisposable
         {
             log.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Fails at startup, because a cluster at a higher level refuses this node, which would then never apply the entry.</summary>
+    private static void ThrowIfLevelUnsupported(IEnumerable<Entry> entries, DataDirectory directory, int supportedLevel)
+    {
+        foreach (var entry in entries)
+        {
+            if (entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) is var level && level > supportedLevel)
+                throw new NewerFormatException(
+                    directory.LogDirectory,
+                    $"entry {entry.Index} raises the feature level to {level}, but this release supports only level {supportedLevel}");
         }
     }
 

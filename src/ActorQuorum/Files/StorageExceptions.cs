@@ -33,7 +33,12 @@ internal sealed class DataDirectoryException : IOException
 internal sealed class NewerFormatException : IOException
 {
     public NewerFormatException(string file, long offset, string problem)
-        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
+        : this($"{file} at offset {offset}", problem)
+    {
+    }
+
+    public NewerFormatException(string place, string problem)
+        : base($"{place} was written by a newer version of ActorQuorum: {problem}. "
             + "Start the node with that version. Nothing was changed.")
     {
     }

@@ -7,8 +7,8 @@ namespace ActorQuorum.KeyValues;
 
 /// <summary>
 /// Hashes the readable content of a store: the revision, the compacted revision, the keys with their readable versions, and the leases,
-/// users, roles and alarms. Compacted versions are ignored even if they are still in memory. The digest of a view is valid only if it
-/// is computed before the next compaction.
+/// users, roles, alarms and feature level. Compacted versions are ignored even if they are still in memory. The digest of a view is
+/// valid only if it is computed before the next compaction.
 /// </summary>
 internal static class ContentDigest
 {
@@ -23,6 +23,7 @@ internal static class ContentDigest
     public static string Compute(KeyValueView view)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        Add(hash, view.Level);
         Add(hash, view.Revision);
         Add(hash, view.Compacted);
         foreach (var slot in view.Index.All())

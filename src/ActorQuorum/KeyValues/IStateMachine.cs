@@ -17,6 +17,7 @@ internal interface IStateMachine
     /// <param name="index">The log index of the command.</param>
     /// <param name="command">The command.</param>
     /// <param name="isAwaited">Whether a caller is waiting for the result. If not, the response payload may be omitted.</param>
+    /// <exception cref="Features.ReleaseTooOldException">The command is unknown.</exception>
     CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true);
 
     /// <summary>Work for the current command that must run once, on any thread, before <see cref="Continue"/>. Usually null.</summary>
@@ -24,6 +25,15 @@ internal interface IStateMachine
 
     /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     CommandResult? Continue();
+
+    /// <summary>Applies a committed level entry. The level never falls.</summary>
+    /// <exception cref="Features.ReleaseTooOldException">This release does not support the level.</exception>
+    void RaiseLevel(long index, int level);
+
+    /// <summary>The cluster's feature level after the last applied entry. Any thread can read it.</summary>
+    int Level { get; }
+
+    CommandSet Commands { get; }
 
     /// <summary>Checks a command before it is added to the log. Any thread can call this.</summary>
     /// <param name="command">The command.</param>

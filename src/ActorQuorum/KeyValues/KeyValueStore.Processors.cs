@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using ActorQuorum.Features;
+using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Processors;
 
 namespace ActorQuorum.KeyValues;
@@ -12,7 +14,9 @@ internal sealed partial class KeyValueStore
     public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor)
     {
         processor = null;
-        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.Process) return null;
+        if (!Command.TryDecode(command, out var kind, out var request) || Commands.GetLevel(kind, request) == FeatureLevel.Unknown)
+            return Refusal.UnknownCommand.At(0);
+        if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);
         processor = fields.Name;
         return null;

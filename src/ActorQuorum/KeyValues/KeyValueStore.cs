@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
@@ -32,6 +33,7 @@ internal sealed partial class KeyValueStore : IStateMachine
     private CompactedRevision _compacted = new();
     private int _captures;
     private long _revision = 1;
+    private volatile int _level = FeatureLevel.Initial;
     private bool _hasVersionsToDrop;
     private KeyValueView? _view;
 
@@ -50,6 +52,10 @@ internal sealed partial class KeyValueStore : IStateMachine
 
     public WatchHub Watches { get; }
 
+    public CommandSet Commands { get; init; } = CommandSet.Current;
+
+    public int Level => _level;
+
     public long Revision => _revision;
 
     public long Compacted => _compacted.Value;
@@ -66,6 +72,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             {
                 Auth = _auth,
                 Alarms = _alarms,
+                Level = _level,
             };
         }
     }
@@ -84,9 +91,9 @@ internal sealed partial class KeyValueStore : IStateMachine
     /// <summary>
     /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
     /// </summary>
-    internal void ReplaceState(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms)
+    internal void ReplaceState(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level)
     {
-        (_auth, _alarms) = (auth, alarms);
+        (_auth, _alarms, _level) = (auth, alarms, level);
         (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
         _compacted.Raise(compacted);
         _hasVersionsToDrop = true;
@@ -113,9 +120,9 @@ internal sealed partial class KeyValueStore : IStateMachine
     {
         _answerMemory = isAwaited ? _memory : null;
         _earlierLeaseChanges = _leaseChanges.Count;
-        if (!Command.TryDecode(command, out var kind, out var request, out var caller))
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller) || Commands.GetLevel(kind, request) > _level)
         {
-            return Refusal.UnknownCommand.At(_revision);
+            return RefuseUnknown(index, command.Span);
         }
 
         if (_auth.IsEnabled && AccessRules.Check(_auth, caller, kind, request, _index.Leases) is { } refusal)
@@ -142,7 +149,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             CommandKind.Auth => ChangeAuth(request),
             CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
-            _ => Refusal.UnknownCommand.At(_revision),
+            _ => RefuseUnknown(index, command.Span),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
         return result;
@@ -154,6 +161,24 @@ internal sealed partial class KeyValueStore : IStateMachine
         if (result is not null) Drop(DropsPerBatch);
         return result;
     }
+
+    public void RaiseLevel(long index, int level)
+    {
+        if (level > Commands.SupportedLevel)
+            throw new ReleaseTooOldException(index, $"raises the cluster's feature level to {level}", Commands.SupportedLevel);
+        _level = Math.Max(_level, level);
+        _view = null;
+    }
+
+    /// <summary>
+    /// Stops the node, because a newer member may have applied the command. The initial level is an exception: its releases let
+    /// programs add any bytes to the log, and answered with an error. Their logs must still replay.
+    /// </summary>
+    private CommandResult RefuseUnknown(long index, ReadOnlySpan<byte> command) => _level == FeatureLevel.Initial
+        ? Refusal.UnknownCommand.At(_revision)
+        : throw new ReleaseTooOldException(
+            index, command is [var format, var kind, ..] ? $"is an unknown command (format {format}, kind {kind})" : "is not a command",
+            Commands.SupportedLevel);
 
     private CommandResult Put(ReadOnlyMemory<byte> request)
     {

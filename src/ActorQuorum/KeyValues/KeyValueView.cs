@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
@@ -30,6 +31,9 @@ internal sealed class KeyValueView(
     public AuthState Auth { get; init; } = AuthState.Initial;
 
     public AlarmSet Alarms { get; init; } = AlarmSet.None;
+
+    /// <summary>The cluster's feature level when the view was created.</summary>
+    public int Level { get; init; } = FeatureLevel.Initial;
 
     public CommandResult Query(ReadOnlyMemory<byte> query)
     {

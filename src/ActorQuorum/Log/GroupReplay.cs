@@ -21,7 +21,8 @@ internal sealed class GroupReplay(bool isPrefixDeleted)
     public string? Apply(Record record) => record.Kind switch
     {
         RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Apply(state) : "a state record is malformed",
-        RecordKind.Entry => RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
+        RecordKind.Entry or RecordKind.LevelEntry =>
+            RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
         RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
             ? Apply(kind, position)
             : "a snapshot record is malformed",

@@ -171,7 +171,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                 else
                     error = "a mark belongs to another position";
                 break;
-            case RecordKind.Entry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
+            case RecordKind.Entry or RecordKind.LevelEntry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
                 if (!_groups.TryGetValue(record.Group, out GroupReplay? group))
                     _groups.Add(record.Group, group = new GroupReplay(isPrefixDeleted: Segment == _firstSegment && _firstSegment > 1));
                 error = group.Apply(record);

@@ -22,6 +22,11 @@ internal enum RecordKind
 
     /// <summary>A log position at which a snapshot ends or a segment begins. See <see cref="PositionKind"/>.</summary>
     Snapshot = 6,
+
+    /// <summary>
+    /// An entry that raises the feature level. It has its own kind, because the first releases do not check the kind of an entry.
+    /// </summary>
+    LevelEntry = 7,
 }
 
 /// <summary>A record in a segment: length, CRC, kind, group, payload (docs/storage.md, "Record").</summary>

@@ -35,7 +35,7 @@ internal sealed class RecordBuffer
     public void Add(int group, Entry entry)
     {
         int size = RecordPayload.EntryHeaderBytes + entry.Payload.Length;
-        Span<byte> payload = Begin(RecordKind.Entry, group, size);
+        Span<byte> payload = Begin(entry.Kind == EntryKind.FeatureLevel ? RecordKind.LevelEntry : RecordKind.Entry, group, size);
         BinaryPrimitives.WriteInt64LittleEndian(payload, entry.Index);
         BinaryPrimitives.WriteInt64LittleEndian(payload[8..], entry.Term);
         payload[16] = (byte)entry.Kind;

@@ -22,6 +22,9 @@ internal interface IPeers
     void Disconnect(MemberId member);
 
     PeerConnection GetConnectionStatus(MemberId member);
+
+    /// <summary>Returns the highest feature level that a connected member supports. Null if it has sent nothing yet.</summary>
+    int? GetSupportedLevel(MemberId member) => null;
 }
 
 /// <summary>A message from a member that passed every check on receipt.</summary>

@@ -9,8 +9,11 @@ internal enum RefusalKind
     /// <summary>The message cannot be parsed or fails validation.</summary>
     Malformed,
 
-    /// <summary>The sender uses another version of the protocol.</summary>
+    /// <summary>The sender uses a version of the protocol that this node does not read.</summary>
     ProtocolVersion,
+
+    /// <summary>The sender does not support the cluster's feature level.</summary>
+    FeatureLevel,
 
     /// <summary>The sender belongs to another cluster.</summary>
     Cluster,
@@ -37,21 +40,15 @@ internal sealed record PeerRefusal(RefusalKind Reason, string Text);
 /// <summary>Decides which messages this node accepts.</summary>
 internal static class PeerGate
 {
-    /// <summary>The version of peer.proto. Increment it only for changes that older nodes cannot read.</summary>
-    public const uint ProtocolVersion = 2;
-
     private const int MaxLoggedCharacters = 500;
 
     /// <summary>Returns the first reason to refuse a message, or null to accept it.</summary>
-    public static PeerRefusal? Validate(PeerOptions self, in MessageHeader header, bool isKnown)
-    {
-        if (header.ProtocolVersion != ProtocolVersion)
-        {
-            return new(RefusalKind.ProtocolVersion,
-                $"{NameOf(self)} uses version {ProtocolVersion} of the peer protocol, "
-                + $"but {NameOf(header)} uses version {header.ProtocolVersion}. Run the same release on both.");
-        }
+    public static PeerRefusal? Validate(PeerOptions self, in MessageHeader header, bool isKnown) =>
+        ValidateIdentity(self, header) ?? ValidateRelease(self, header) ?? (isKnown ? null : ValidateUnknown(self, header));
 
+    /// <summary>Checks that the sender is another node of this cluster, and that the message is for this node.</summary>
+    public static PeerRefusal? ValidateIdentity(PeerOptions self, in MessageHeader header)
+    {
         if (header.ClusterId != self.ClusterId)
         {
             return new(RefusalKind.Cluster,
@@ -77,7 +74,26 @@ internal static class PeerGate
             return new(RefusalKind.Malformed, $"a message from {NameOf(header)} has no incarnation.");
         }
 
-        return isKnown ? null : ValidateUnknown(self, header);
+        return null;
+    }
+
+    /// <summary>Checks that the releases of the two nodes can work together at the cluster's current feature level.</summary>
+    public static PeerRefusal? ValidateRelease(PeerOptions self, in MessageHeader header)
+    {
+        var newest = PeerProtocol.ForLevel(self.SupportedLevel);
+        if (header.ProtocolVersion < PeerProtocol.Oldest || header.ProtocolVersion > newest)
+        {
+            return new(RefusalKind.ProtocolVersion,
+                $"{NameOf(self)} reads versions {PeerProtocol.Oldest} to {newest} of the peer protocol, "
+                + $"but {NameOf(header)} uses version {header.ProtocolVersion}. "
+                + $"Upgrade {(header.ProtocolVersion > newest ? NameOf(self) : "that node")}.");
+        }
+
+        return self.ClusterLevel() is var level && header.SupportedLevel < level
+            ? new(RefusalKind.FeatureLevel,
+                $"the cluster is at feature level {level}, but {NameOf(header)} supports only level {header.SupportedLevel}. "
+                + "Upgrade that node.")
+            : null;
     }
 
     /// <summary>Truncates and sanitizes text from another node so that it is safe to log.</summary>

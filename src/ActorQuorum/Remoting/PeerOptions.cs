@@ -1,3 +1,4 @@
+using ActorQuorum.Features;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;
@@ -27,6 +28,12 @@ internal sealed record PeerOptions
     /// </summary>
     public Func<bool>? AcceptsUnknownPeers { get; init; }
 
+    /// <summary>The highest feature level that this node supports.</summary>
+    public int SupportedLevel { get; init; } = FeatureLevel.Current;
+
+    /// <summary>Returns the feature level that this node has applied. The constant election has no log, so its level never rises.</summary>
+    public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;
+
     /// <summary>The maximum size of a message without its header (<c>limits.frame-size</c>).</summary>
     public int FrameSizeBytes { get; init; } = 8 << 20;
 
@@ -39,4 +46,12 @@ internal sealed record PeerOptions
 
     /// <summary>Whether this node takes part in the constant election.</summary>
     public bool IsVoting => Contact.BirthMs > 0;
+
+    /// <summary>The version of the protocol that this node sends now.</summary>
+    public uint ProtocolVersion => PeerProtocol.ForLevel(ClusterLevel());
+
+    public MessageHeader CreateHeader(MemberId to) => new(ClusterId, Self, to, Incarnation, Process)
+    {
+        ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact,
+    };
 }

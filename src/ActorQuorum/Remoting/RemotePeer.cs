@@ -9,17 +9,18 @@ internal sealed class RemotePeer
     private readonly IActorRef _election;
     private readonly IActorRef _snapshots;
     private readonly IActorRef _node;
-    private readonly byte[] _shortHeader;
-    private readonly byte[] _fullHeader;
+    private readonly PeerOptions _self;
+    private volatile Headers _headers;
+    private volatile int _supportedLevel;
     private bool _isConnected;
     private ulong _process;
 
     /// <summary>Resolves the member's actors. This relies on all members using the same actor system name.</summary>
     /// <exception cref="ArgumentException">The address is not host:port.</exception>
-    public RemotePeer(ExtendedActorSystem system, in MessageHeader header, PeerAddress address)
+    public RemotePeer(ExtendedActorSystem system, PeerOptions self, MemberId id, PeerAddress address)
     {
         var at = HostAndPort.ParseRemote(address.Address);
-        (Id, Name) = (header.To, address.Name.Length > 0 ? address.Name : header.To.ToString());
+        (_self, Id, Name) = (self, id, address.Name.Length > 0 ? address.Name : id.ToString());
         Address = new Address(system.Provider.DefaultAddress.Protocol, system.Name, at.UriHost, at.Port);
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
@@ -27,8 +28,7 @@ internal sealed class RemotePeer
         _election = system.Provider.ResolveActorRef((user / PeerRouting.Election).ToString());
         _snapshots = system.Provider.ResolveActorRef((user / PeerRouting.Snapshots).ToString());
         _node = system.Provider.ResolveActorRef((user / PeerRouting.Node).ToString());
-        _fullHeader = MessageEncoding.EncodeHeader(header);
-        _shortHeader = MessageEncoding.EncodeHeader(header with { Contact = null });
+        _headers = new(self.CreateHeader(id));
         IsThisNode = Address.Equals(system.Provider.DefaultAddress);
     }
 
@@ -57,6 +57,13 @@ internal sealed class RemotePeer
         set => Volatile.Write(ref _process, value);
     }
 
+    /// <summary>The level in the member's last message. Zero if no message has arrived since the connection was last lost.</summary>
+    public int SupportedLevel
+    {
+        get => _supportedLevel;
+        set => _supportedLevel = value;
+    }
+
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
 
@@ -68,6 +75,18 @@ internal sealed class RemotePeer
             PeerRouting.Snapshots => _snapshots,
             _ => _node,
         };
-        receiver.Tell(new PeerEnvelope(PeerRouting.IncludesContact(message) ? _fullHeader : _shortHeader, message), ActorRefs.NoSender);
+        var headers = _headers;
+        if (headers.ProtocolVersion != _self.ProtocolVersion) _headers = headers = new(_self.CreateHeader(Id));
+        receiver.Tell(new PeerEnvelope(PeerRouting.IncludesContact(message) ? headers.Full : headers.Short, message), ActorRefs.NoSender);
+    }
+
+    /// <summary>A header, encoded with and without the sender's name and address.</summary>
+    private sealed class Headers(MessageHeader header)
+    {
+        public uint ProtocolVersion { get; } = header.ProtocolVersion;
+
+        public byte[] Full { get; } = MessageEncoding.EncodeHeader(header);
+
+        public byte[] Short { get; } = MessageEncoding.EncodeHeader(header with { Contact = null });
     }
 }

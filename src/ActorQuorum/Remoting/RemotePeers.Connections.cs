@@ -20,6 +20,9 @@ internal sealed partial class RemotePeers
         var peer = _peers.GetValueOrDefault(header.From);
         var refusal = PeerGate.Validate(_options, header, peer is not null);
         if (refusal is null && peer is null) (peer, refusal) = AddUnknown(header);
+
+        // Also record the level of a member that is too old, so that operators can see why it is silent.
+        if (peer is not null && refusal is null or { Reason: RefusalKind.FeatureLevel }) peer.SupportedLevel = header.SupportedLevel;
         if (refusal is not null)
         {
             LogRefusal(header, refusal);
@@ -112,7 +115,7 @@ internal sealed partial class RemotePeers
     private void OnLost(RemotePeer peer, string reason)
     {
         var wasConnected = peer.IsConnected;
-        (peer.IsConnected, peer.Process) = (false, 0);
+        (peer.IsConnected, peer.Process, peer.SupportedLevel) = (false, 0, 0);
 
         // Notify only after clearing IsConnected, so that the NodeActor does not retry its requests over the lost connection.
         if (wasConnected) ReportLost(peer);

@@ -96,6 +96,9 @@ internal sealed partial class RemotePeers : IPeers
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
 
+    public int? GetSupportedLevel(MemberId member) =>
+        _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;
+
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)
     {
@@ -127,14 +130,7 @@ internal sealed partial class RemotePeers : IPeers
         }
     }
 
-    private RemotePeer CreatePeer(MemberId member, PeerAddress address)
-    {
-        var header = new MessageHeader(_options.ClusterId, _options.Self, member, _options.Incarnation, _options.Process)
-        {
-            Contact = _options.Contact,
-        };
-        return new RemotePeer(_system, header, address);
-    }
+    private RemotePeer CreatePeer(MemberId member, PeerAddress address) => new(_system, _options, member, address);
 
     private void Add(RemotePeer peer)
     {

@@ -35,7 +35,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<NodeEnvironment> StartAsync(
-        NodeServices services, ClusterIdentity identity, NodeStorage storage, CancellationToken cancellationToken)
+        NodeServices services, ClusterIdentity identity, NodeStorage storage, Func<int> clusterLevel, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var address = HostAndPort.Parse(identity.Self.PeerAddress);
@@ -59,6 +59,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             Contact = new(identity.Self.Name, address.Host, address.Port, BirthMs: 0),
             Peers = identity.Members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
+            ClusterLevel = clusterLevel,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
             Time = services.Time,

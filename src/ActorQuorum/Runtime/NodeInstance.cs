@@ -92,7 +92,8 @@ internal sealed partial class NodeInstance
         NodeEnvironment? environment = null;
         try
         {
-            environment = await NodeEnvironment.StartAsync(services, identity, storage, cancellationToken).ConfigureAwait(false);
+            environment = await NodeEnvironment.StartAsync(services, identity, storage, () => machine.Level, cancellationToken)
+                .ConfigureAwait(false);
             var setup = CreateSetup(services, identity, storage, machine, environment.Peers, changed, repair);
             var actors = NodeActors.Start(environment.Actors, setup);
 

@@ -37,6 +37,9 @@ internal sealed class RealNode : IAsyncDisposable
     /// <summary>The maximum size of the process's heap; null for no limit.</summary>
     public long? HeapBytes { get; set; }
 
+    /// <summary>The library of the release that the node runs from its next start; null for this build.</summary>
+    public string? Library { get; set; }
+
     public bool IsRunning => Process is { HasExited: false };
 
     public CliProcess Start(params string[] options)
@@ -44,6 +47,7 @@ internal sealed class RealNode : IAsyncDisposable
         _client?.Dispose();
         _client = new Endpoint(ClientAddress, tls: Tls);
         string[] arguments = ["run", "-c", ConfigFile, .. options];
+        if (Library is not null) return Process = CliProcess.StartProgram("dotnet", [Library, .. arguments]);
         return Process = OpenFiles is { } files ? CliProcess.StartLimited(files, arguments) : CliProcess.Start(HeapBytes, arguments);
     }
 
@@ -70,6 +74,9 @@ internal sealed class RealNode : IAsyncDisposable
     public Task<TxnResponse> TxnAsync(TxnRequest request) => CallAsync((node, options) => node.KV.TxnAsync(request, options));
 
     public Task<RangeResponse> RangeAsync(RangeRequest request) => CallAsync((node, options) => node.KV.RangeAsync(request, options));
+
+    public Task MoveLeaderAsync(ulong successor) =>
+        CallAsync((node, options) => node.Maintenance.MoveLeaderAsync(new() { TargetID = successor }, options));
 
     public async Task<IReadOnlyDictionary<string, string>> GetAllAsync(string prefix, bool serializable)
     {

@@ -8,10 +8,11 @@ namespace ActorQuorum.EndToEnd.Tests.Releases;
 /// <summary>A released commit, taken from the repository's history.</summary>
 /// <param name="Commit">The abbreviated id of the commit.</param>
 /// <param name="Command">The name of its command-line program.</param>
-internal sealed record Release(string Commit, string Command)
+/// <param name="Level">The highest feature level that it supports.</param>
+internal sealed record Release(string Commit, string Command, int Level)
 {
     /// <summary>All releases, oldest first.</summary>
-    public static readonly IReadOnlyList<Release> All = [new("7681660", "actorquorum"), new("88709988", "aq")];
+    public static readonly IReadOnlyList<Release> All = [new("7681660", "actorquorum", 1), new("88709988", "aq", 1)];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();

@@ -1,5 +1,6 @@
 using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.KeyValues;
@@ -32,7 +33,9 @@ internal static class StoreTargets
         var store = NewStore(withUsers: bytes[0] % 2 == 1);
         var command = bytes.AsMemory(1);
         Command.IsForLeader(command);
-        store.Validate(command, out _);
+
+        // Only a log at the initial level can contain a command that did not pass validation.
+        if (store.Validate(command, out _) is null) store.RaiseLevel(99, FeatureLevel.Current);
         store.View.Query(command);
         store.Apply(100, command);
         store.TakeLeaseChanges();

@@ -45,6 +45,28 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
+    public void The_members_that_keep_the_level_from_rising_are_named()
+    {
+        var overview = Observe(Leader, Up(1) with { SupportedLevel = 3 }, Up(2) with { SupportedLevel = 2 }, Down(3));
+        (overview.FeatureLevel, overview.Members[0].SupportedLevel, overview.Members[1].SupportedLevel).ShouldBe((2, 3, 2));
+        overview.Notices[^1].ShouldBe(new()
+        {
+            Severity = Health.Good,
+            Problem = "The cluster is still at feature level 2.",
+            Remedy = "The level rises once a newer release runs on n2, n3.",
+        });
+    }
+
+    [Fact]
+    public void A_member_that_is_too_old_is_reported_as_such() =>
+        Observe(Leader, Up(1), Up(2), Silent(3) with { SupportedLevel = 1 }).Notices.ShouldHaveSingleItem().ShouldBe(new()
+        {
+            Severity = Health.Impaired,
+            Problem = "n3 runs a release that is too old for this cluster.",
+            Remedy = "Upgrade it. It supports feature level 1, and the cluster is at level 2.",
+        });
+
+    [Fact]
     public void A_node_without_a_quorum_reports_how_many_members_are_needed()
     {
         var overview = Observe(s_noLeader, Up(1), Down(2), Down(3));
@@ -144,7 +166,7 @@ public sealed class ClusterObserverTests
     private static SurveyedMember Silent(int number) => new(CreateInfo(number), IsConnected: true, null);
 
     private static NodeStatus CreateStatus(MemberId leader) =>
-        new() { ClusterId = 1, Self = CreateInfo(1), Members = [], Leader = leader, Term = 7 };
+        new() { ClusterId = 1, Self = CreateInfo(1), Members = [], Leader = leader, Term = 7, FeatureLevel = 2 };
 
     private SurveyedMember Up(int number) => Up(number, summary => summary);
 

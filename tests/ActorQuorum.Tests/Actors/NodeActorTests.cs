@@ -278,13 +278,13 @@ public sealed class NodeActorTests
     }
 
     [Theory]
-    [InlineData(NodeRig.MaxPending, 1)]
+    [InlineData(NodeRig.MaxPending, 2)]
     [InlineData(1, NodeRig.MaxPendingBytes)]
     public void Too_many_forwarded_requests_are_refused(long requests, long bytesEach)
     {
         _node.Turn(NodeRig.Self);
         for (var i = 1; i <= requests + 1; i++)
-            _node.Tell(new FromPeer(NodeRig.Other, new Forward(i, RequestKind.Command, new byte[bytesEach], TimeSpan.FromSeconds(7))));
+            _node.Tell(new FromPeer(NodeRig.Other, new Forward(i, RequestKind.Command, NodeRig.Put(bytesEach), TimeSpan.FromSeconds(7))));
         var refused = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>();
         refused.RequestId.ShouldBe(requests + 1);
         refused.Error.ShouldBe(QuorumError.Overloaded);

@@ -37,6 +37,7 @@ internal sealed class NodeRig
             _rig.Context, Self, Peers, view, new(NullLogger.Instance, "n1", view.NameOf), Pending, Tally, new(1 << 30), turnLimit: 8)
         {
             Leaderless = new(NullLogger.Instance, view, Peers),
+            Levels = new(Self, machine, Peers, view.NameOf, NullLogger.Instance),
             Validate = machine.Validate,
             Availability = new(
                 machine.Processors, SilenceTimeout, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0,
@@ -64,6 +65,9 @@ internal sealed class NodeRig
 
     /// <summary>Returns the ids of the reads that were sent to the core since the last call.</summary>
     public long[] TakeReadIds() => [.. TakeInputs<Read>().Select(read => read.RequestId)];
+
+    /// <summary>Returns a command of the given size. Only its prefix is valid.</summary>
+    public static ReadOnlyMemory<byte> Put(long sizeBytes) => Command.AddPrefix(new byte[sizeBytes], CommandKind.Put);
 
     public void Tell(object message) => _rig.Tell(_actor, message);
 
@@ -97,7 +101,7 @@ internal sealed class NodeRig
 
     public (Request Request, RecordedReply Reply) Ask(TimeSpan? timeout = null) => Ask(RequestKind.Command, timeout);
 
-    public (Request Request, RecordedReply Reply) Ask(RequestKind kind, TimeSpan? timeout = null) => Ask(kind, new byte[10], timeout);
+    public (Request Request, RecordedReply Reply) Ask(RequestKind kind, TimeSpan? timeout = null) => Ask(kind, Put(10), timeout);
 
     /// <summary>Sends the queries of two clients, and optionally another message, in one turn.</summary>
     public (RecordedReply First, RecordedReply Second) AskTwoQueries(object? extraMessage = null)

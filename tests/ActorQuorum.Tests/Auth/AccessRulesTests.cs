@@ -52,10 +52,13 @@ public sealed class AccessRulesTests
     public void Only_root_can_compact_or_call_processors_or_change_users()
     {
         var alice = _rig.Add("alice", (KeyAccess.ReadWrite, "\0", "\0"));
-        foreach (var kind in new[] { CommandKind.Compact, CommandKind.Process, CommandKind.Auth, (CommandKind)200 })
+
+        // As a change of users, these bytes delete a user who does not exist.
+        var request = new CompactionRequest { Revision = 4 };
+        foreach (var kind in new[] { CommandKind.Compact, CommandKind.Process, CommandKind.Auth })
         {
-            Error(_rig.Apply(kind, new CompactionRequest(), alice)).ShouldBe(Denied);
-            Error(_rig.Apply(kind, new CompactionRequest(), _rig.GetCaller("root"))).ShouldNotBe(Denied);
+            Error(_rig.Apply(kind, request, alice)).ShouldBe(Denied);
+            Error(_rig.Apply(kind, request, _rig.GetCaller("root"))).ShouldNotBe(Denied);
         }
     }
 

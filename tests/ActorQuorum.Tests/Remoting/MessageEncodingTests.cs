@@ -2,13 +2,14 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Features;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
-using static ActorQuorum.Tests.Remoting.MessageGenerators;
 using Wire = ActorQuorum.Remoting.Wire;
+using static ActorQuorum.Tests.Remoting.MessageGenerators;
 
 namespace ActorQuorum.Tests.Remoting;
 
@@ -70,7 +71,8 @@ public class MessageEncodingTests
         Encode(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))
             .ShouldBe("BA 2A110801110200000000000000180320012804");
         Convert.ToHexString(MessageEncoding.EncodeHeader(Header)).ShouldBe(
-            "2F0802" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000");
+            "310802" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000"
+            + $"58{FeatureLevel.Current:X2}");
 
         static string Encode(PeerMessage message) =>
             $"{MessageEncoding.GetManifest(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";

@@ -26,8 +26,6 @@ public class PeerGateTests
     [Fact]
     public void Each_failed_check_mentions_the_setting_to_compare()
     {
-        Refused(Good with { ProtocolVersion = 1 }, RefusalKind.ProtocolVersion)
-            .ShouldContain("n2 at 10.0.0.2:7102 uses version 1. Run the same release");
         Refused(Good with { ClusterId = 0xD }, RefusalKind.Cluster).ShouldContain("Compare cluster.id");
         Refused(Good with { To = new MemberId(9) }, RefusalKind.WrongReceiver)
             .ShouldContain("not member 9. Compare the members' peer addresses");
@@ -35,6 +33,31 @@ public class PeerGateTests
         Refused(Good with { Incarnation = 0 }, RefusalKind.Malformed).ShouldContain("no incarnation");
 
         static string Refused(MessageHeader header, RefusalKind reason) => Validate(Self, header, reason, isKnown: true);
+    }
+
+    [Theory]
+    [InlineData(1, "n1 reads versions 2 to 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 1. Upgrade that node.")]
+    [InlineData(2, null)]
+    [InlineData(3, null)]
+    [InlineData(4, "n1 reads versions 2 to 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 4. Upgrade n1.")]
+    public void A_range_of_protocol_versions_is_accepted(uint version, string? refusal) =>
+        (PeerGate.Validate(Self, Good with { ProtocolVersion = version }, isKnown: true)?.Text).ShouldBe(refusal);
+
+    [Fact]
+    public void A_member_is_refused_once_the_cluster_is_above_its_level()
+    {
+        var older = Good with { SupportedLevel = 1 };
+        PeerGate.Validate(Self, older, isKnown: true).ShouldBeNull();
+        PeerGate.Validate(Self with { ClusterLevel = () => 2 }, Good with { SupportedLevel = 3 }, isKnown: true).ShouldBeNull();
+        Validate(Self with { ClusterLevel = () => 2 }, older, RefusalKind.FeatureLevel, isKnown: true)
+            .ShouldBe("the cluster is at feature level 2, but n2 at 10.0.0.2:7102 supports only level 1. Upgrade that node.");
+    }
+
+    [Fact]
+    public void A_header_without_a_level_reports_level_1()
+    {
+        var bytes = MessageEncoding.EncodeHeader(Good with { SupportedLevel = 0 });
+        MessageEncoding.DecodeHeader(bytes, out _).SupportedLevel.ShouldBe(1);
     }
 
     [Fact]

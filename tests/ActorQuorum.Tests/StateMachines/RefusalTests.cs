@@ -57,12 +57,12 @@ public sealed class RefusalTests
         _store.Apply(1, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest())).ShouldBe(Refusal.NoKey.At(1));
 
     [Fact]
-    public void A_command_of_an_unknown_kind_or_format_returns_an_error()
+    public void A_command_of_an_unknown_kind_or_format_is_refused_before_it_reaches_the_log()
     {
         byte[][] unknown = [[], [1], [1, 77, 1, 2], [2, 1], [0, 0], [1, (byte)CommandKind.Range]];
         foreach (var command in unknown)
         {
-            _store.Apply(1, command).ShouldBe(Refusal.UnknownCommand.At(1));
+            _store.Validate(command, out _).ShouldBe(Refusal.UnknownCommand.At(0));
         }
 
         _store.View.Query(Command.Encode(CommandKind.Put, new PutRequest { Key = s_key })).Code.ShouldBe(12, "a view changes nothing");

@@ -236,7 +236,7 @@ public sealed class DamageTests
 
     [Theory]
     [InlineData(0)]
-    [InlineData(7)]
+    [InlineData(8)]
     [InlineData(255)]
     public void An_unknown_kind_of_record_is_refused_without_changes(byte kind)
     {

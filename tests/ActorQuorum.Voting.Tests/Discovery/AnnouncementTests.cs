@@ -2,6 +2,7 @@ using System.Net;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Voting.Discovery;
 using FsCheck;
 using FsCheck.Fluent;
@@ -72,7 +73,7 @@ public sealed class AnnouncementTests
         Verdict(AnnouncementCodec.Encode(0xC2, Member("node"))).ShouldBe(AnnouncementVerdict.OtherCluster);
         Verdict(AnnouncementCodec.Encode(Cluster, Member("node") with { Id = Self })).ShouldBe(AnnouncementVerdict.Own);
         var other = ToWire(Member("node"));
-        other.ProtocolVersion++;
+        other.ProtocolVersion = PeerProtocol.Newest + 1;
         Verdict(other.ToByteArray()).ShouldBe(AnnouncementVerdict.OtherVersion);
         other.ClusterId++;
         Verdict(other.ToByteArray()).ShouldBe(AnnouncementVerdict.OtherCluster);
@@ -129,7 +130,7 @@ public sealed class AnnouncementTests
 
     private static Wire.Announcement ToWire(VotingMember m) => new()
     {
-        ProtocolVersion = PeerGate.ProtocolVersion, ClusterId = Cluster,
+        ProtocolVersion = PeerProtocol.Oldest, ClusterId = Cluster,
         Id = m.Id.Value, Name = m.Name, Host = m.Host, Port = (uint)m.Port, BirthMs = (ulong)m.BirthMs,
     };
 }

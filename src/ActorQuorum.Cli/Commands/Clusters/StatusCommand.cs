@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.Etcd;
 using Spectre.Console;
 
@@ -16,7 +17,7 @@ internal static class StatusCommand
         var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "status",
-            "Shows the role, term, log, version and data directory of each endpoint, or why it does not answer.",
+            "Shows the role, term, log, version, feature level and data directory of each endpoint, or why it does not answer.",
             "aq status",
             "aq status -o json",
             "aq status --endpoints 127.0.0.1:2391,127.0.0.1:2392 --timeout 1s");
@@ -89,11 +90,11 @@ internal static class StatusCommand
         Tables.Print(table);
 
         // These columns get a second table, because a single table would be too wide for most terminals.
-        var details = Tables.Create("name", "version", "data directory");
+        var details = Tables.Create("name", "version", "level", "data directory");
         details.Columns[^1].NoWrap = false;
         foreach (var row in rows)
             if (row.Status is { } status)
-                details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Markup.Escape(status.DataDirectory));
+                details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
     }
 
@@ -126,6 +127,12 @@ internal static class StatusCommand
         json.WriteNumber("applied", status.RaftAppliedIndex);
         json.WriteNumber("size_bytes", status.DbSize);
         json.WriteString("version", Version(status));
+        if (GetLevels(status) is var (level, supported))
+        {
+            json.WriteNumber("feature_level", level);
+            json.WriteNumber("supported_feature_level", supported);
+        }
+
         json.WriteString("data_directory", status.DataDirectory);
         json.WriteStrings("errors", status.Errors);
     }));
@@ -133,6 +140,18 @@ internal static class StatusCommand
     /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>
     private static string Version(StatusResponse status) =>
         status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
+
+    /// <summary>Returns null if the server is not an ActorQuorum node. A release without levels reports zeros.</summary>
+    private static (uint Level, uint Supported)? GetLevels(StatusResponse status) => status.ProductVersion.Length > 0
+        ? (Math.Max(status.FeatureLevel, FeatureLevel.Initial), Math.Max(status.SupportedFeatureLevel, FeatureLevel.Initial))
+        : null;
+
+    private static string Level(StatusResponse status) => GetLevels(status) switch
+    {
+        null => "",
+        var (level, supported) when supported > level => $"{level} (supports {supported})",
+        var (level, _) => $"{level}",
+    };
 
     private static string Role(StatusResponse status) => status switch
     {

@@ -29,7 +29,7 @@ internal static class SimulateCommand
         var faults = new Option<string>("--faults")
         {
             Description = $"A list of faults, separated by commas: {FaultNames.All}; "
-                + $"or all (with membership changes in even seeds), or none.",
+                + $"or all (with membership changes in even seeds, and an upgrade in every third), or none.",
             HelpName = "NAMES",
             DefaultValueFactory = _ => RunSettings.Default.Faults,
         };

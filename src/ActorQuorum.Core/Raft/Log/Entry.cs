@@ -11,6 +11,12 @@ internal enum EntryKind
 
     /// <summary>An encoded cluster configuration.</summary>
     Configuration = 2,
+
+    /// <summary>
+    /// Raises the cluster's feature level. It is not a command, because the first releases skip a command that they do not know. They
+    /// refuse an entry of an unknown kind.
+    /// </summary>
+    FeatureLevel = 3,
 }
 
 /// <summary>An entry in the replicated log (Raft §5.3). It is immutable, because the log, messages and storage share it.</summary>

@@ -137,7 +137,7 @@ function renderNumbers(overview, rates) {
       `${overview.led_ms ? `for ${duration(overview.led_ms)}, ` : ''}term ${overview.term ?? 0}`),
     number('Requests', 'requests_per_second' in overview ? `${count(overview.requests_per_second)}/s` : '–', sparkline(rates)),
     number('Write time (p99)', milliseconds(overview.write_p99_ms)),
-    number('Revision', count(overview.revision ?? 0)),
+    number('Revision', count(overview.revision ?? 0), `feature level ${overview.feature_level}`),
   ];
 }
 
@@ -153,7 +153,7 @@ function sparkline(rates) {
     svg('polygon', {points: `0,21 ${points.join(' ')} 100,21`}), svg('polyline', {points: points.join(' ')}));
 }
 
-const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'Up for', 'Version'];
+const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'Up for', 'Version', 'Max. level'];
 
 function renderMembers(overview) {
   const members = overview.members ?? [];
@@ -183,6 +183,7 @@ function renderRow(member, overview) {
         size(member.state_size_bytes ?? 0),
         duration(member.uptime_ms ?? 0),
         member.version,
+        String(member.supported_level ?? '–'),
       ].map((text, i) => element('td', {class: 'number', 'data-label': columns[i]}, text))
     : [element('td', {colspan: columns.length, class: 'muted'},
       member.silent_ms ? `no answer for ${duration(member.silent_ms)}` : 'no answer')];

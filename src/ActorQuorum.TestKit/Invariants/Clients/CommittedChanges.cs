@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.TestKit.Invariants.Replication;
 
@@ -34,6 +35,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
     {
         var before = _store.Revision;
         if (entry.Kind == EntryKind.Command) _store.Apply(entry.Index, entry.Payload);
+        if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
         foreach (var slot in ((KeyValueView)_store.View).Index.Scan(s_all))

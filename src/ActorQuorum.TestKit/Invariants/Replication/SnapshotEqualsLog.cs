@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Processors;
 using ActorQuorum.Snapshots;
@@ -106,6 +107,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         {
             var (entry, _) = committed.Entries[(int)_metadata.Index];
             if (entry.Kind == EntryKind.Command) _model.Apply(entry.Index, entry.Payload);
+            if (entry.Kind == EntryKind.FeatureLevel) _model.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
             _metadata = _metadata.After([entry]);
         }
 

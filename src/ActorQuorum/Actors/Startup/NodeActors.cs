@@ -67,7 +67,7 @@ internal sealed class NodeActors
         var context = new NodeContext(environment, setup.MeasureDisk) { WatchesHeartbeats = !setup.Machine.Processors.IsEmpty };
         var tally = setup.Tally;
         foreach (var peer in setup.Members.Where(member => member.Id != setup.Self.Id)) tally.AddPeer(peer.Id, peer.Name);
-        var view = new NodeView(setup.ClusterId, setup.Self, setup.Members, tally);
+        var view = new NodeView(setup.ClusterId, setup.Self, setup.Members, tally) { Level = () => setup.Machine.Level };
         if (setup.RoleChanged is { } handler) view.RoleChanged += handler;
         tally.AppliedIndex = setup.Durable.Snapshot.Index;
         (tally.Revision, tally.CompactedRevision) = (setup.Machine.Revision, setup.Machine.Compacted);
@@ -93,6 +93,7 @@ internal sealed class NodeActors
             context, self.Id, peers, view, new(electionLogger, self.Name, view.NameOf), pending, tally, setup.Memory, turn)
         {
             Leaderless = new(electionLogger, view, peers),
+            Levels = new(self.Id, setup.Machine, peers, view.NameOf, setup.Logger),
             Validate = setup.Machine.Validate,
             Availability = CreateAvailability(setup, view),
             CheckInterval = setup.CheckInterval,

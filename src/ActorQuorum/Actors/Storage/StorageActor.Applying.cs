@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
 using ActorQuorum.Hosting;
 using Akka.Actor;
 
@@ -82,6 +83,10 @@ internal sealed partial class StorageActor
                     result = _isCommandUnfinished ? machine.Continue() : machine.Begin(entry.Index, entry.Payload, isAwaited);
                     _isCommandUnfinished = result is null;
                     if (_isCommandUnfinished) break;
+                }
+                else if (entry.Kind == EntryKind.FeatureLevel)
+                {
+                    machine.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
                 }
 
                 if (isAwaited)

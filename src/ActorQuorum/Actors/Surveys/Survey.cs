@@ -7,7 +7,11 @@ namespace ActorQuorum.Actors.Surveys;
 /// One member's result in a survey. The summary is null if the member did not reply. A connected member that does not reply is
 /// hung or runs a different release.
 /// </summary>
-internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, NodeSummary? Summary);
+internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, NodeSummary? Summary)
+{
+    /// <summary>The highest feature level that the member supports. Null if it is not connected.</summary>
+    public int? SupportedLevel { get; init; }
+}
 
 /// <summary>The status of all members, sorted by name, and the alarms known to the surveying node.</summary>
 internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members, AlarmSet Alarms);

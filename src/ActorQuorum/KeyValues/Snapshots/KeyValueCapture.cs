@@ -1,3 +1,4 @@
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;
@@ -13,8 +14,11 @@ namespace ActorQuorum.KeyValues.Snapshots;
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
 internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IStateCapture
 {
-    /// <summary>The first byte of the state. It identifies the state machine and the format.</summary>
-    public const byte Format = 2;
+    /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
+    public const byte FormatWithoutLevel = 2;
+
+    /// <summary>The first byte of the state at all higher levels. The level follows it.</summary>
+    public const byte Format = 3;
 
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
@@ -73,7 +77,9 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     private void WriteHeader(ISnapshotSink sink)
     {
         _isHeaderWritten = true;
-        sink.Write([Format]);
+        var hasLevel = view.Level > FeatureLevel.Initial;
+        sink.Write([hasLevel ? Format : FormatWithoutLevel]);
+        if (hasLevel) sink.WriteNumber(view.Level);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);
         sink.WriteNumber(view.Index.Live);

@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;
@@ -10,7 +11,7 @@ namespace ActorQuorum.KeyValues.Snapshots;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = 2;
+    public const byte NewestFormat = KeyValueCapture.Format;
 
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
@@ -21,12 +22,13 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
     private bool _hasLeases;
+    private int _level;
     private long _revision;
     private long _compacted;
 
-    public readonly record struct Head(byte Format, long Revision, long Compacted, long Live);
+    public readonly record struct Head(byte Format, int Level, long Revision, long Compacted, long Live);
 
-    public static Head ReadHead(ISnapshotSource source)
+    public static Head ReadHead(ISnapshotSource source, int supportedLevel = FeatureLevel.Current)
     {
         Span<byte> format = stackalloc byte[1];
         source.Read(format);
@@ -36,7 +38,11 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             throw source.Newer($"the state has format {format[0]}, but this release only reads formats 1 to {NewestFormat}");
         }
 
-        var head = new Head(format[0], source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
+        var level = format[0] > KeyValueCapture.FormatWithoutLevel ? source.ReadNumber() : FeatureLevel.Initial;
+        if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
+        if (level > supportedLevel)
+            throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
+        var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
             ? head
             : throw source.Damaged($"revision {head.Revision}, compacted {head.Compacted} and {head.Live} keys are inconsistent");
@@ -44,8 +50,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 
     public void Read(ISnapshotSource source)
     {
-        var head = ReadHead(source);
-        (_revision, _compacted, _hasLeases) = (head.Revision, head.Compacted, head.Format >= FormatWithLeases);
+        var head = ReadHead(source, store.Commands.SupportedLevel);
+        (_level, _revision, _compacted, _hasLeases) = (head.Level, head.Revision, head.Compacted, head.Format >= FormatWithLeases);
         var builder = new KeyIndexBuilder();
         byte[]? previous = null;
         while (source.ReadNumber() is > 0 and var lengthPlusOne)
@@ -80,7 +86,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     }
 
     public void Install() => store.ReplaceState(
-        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."), _revision, _compacted, _auth, _alarms);
+        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
+        _revision, _compacted, _auth, _alarms, _level);
 
     private LeaseTable ReadLeases(ISnapshotSource source)
     {

@@ -84,7 +84,7 @@ internal static partial class MessageEncoding
         foreach (var wire in m.Entries)
         {
             var entry = new Entry(
-                Number(wire.Index), Number(wire.Term), ToEnum((int)wire.Kind, EntryKind.Configuration), wire.Payload.Memory);
+                Number(wire.Index), Number(wire.Term), ToEnum((int)wire.Kind, EntryKind.FeatureLevel), wire.Payload.Memory);
             if (entry.Index != lastIndex + 1 || entry.Term < lastTerm || entry.Term > term)
             {
                 throw new MalformedMessageException(

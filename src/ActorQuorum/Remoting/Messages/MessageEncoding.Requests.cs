@@ -106,6 +106,7 @@ internal static partial class MessageEncoding
         QuorumError.UnknownProcessor => Wire.ForwardError.UnknownProcessor,
         QuorumError.ProcessorFailed => Wire.ForwardError.ProcessorFailed,
         QuorumError.Refused => Wire.ForwardError.Refused,
+        QuorumError.UpgradeNeeded => Wire.ForwardError.UpgradeNeeded,
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, "This error has no wire representation."),
     };
 

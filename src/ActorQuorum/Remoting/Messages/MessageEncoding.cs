@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Requests;
@@ -67,6 +68,7 @@ internal static partial class MessageEncoding
             To = header.To.Value,
             Incarnation = header.Incarnation,
             Process = header.Process,
+            SupportedLevel = (uint)header.SupportedLevel,
         };
         if (header.Contact is { } contact)
         {
@@ -111,6 +113,7 @@ internal static partial class MessageEncoding
         return new MessageHeader(wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.Incarnation, wire.Process)
         {
             ProtocolVersion = wire.ProtocolVersion,
+            SupportedLevel = (int)Math.Clamp(wire.SupportedLevel, FeatureLevel.Initial, int.MaxValue),
             Contact = wire.Port == 0
                 ? null
                 : new SenderContact(

@@ -1,3 +1,5 @@
+using ActorQuorum.Features;
+
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>Identifies the sender and the receiver of a message. Every message between nodes has a header.</summary>
@@ -8,7 +10,10 @@ namespace ActorQuorum.Remoting.Messages;
 /// <param name="Process">A random number that the sender chooses each time it starts.</param>
 internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, MemberId To, ulong Incarnation, ulong Process)
 {
-    public uint ProtocolVersion { get; init; } = PeerGate.ProtocolVersion;
+    public uint ProtocolVersion { get; init; } = PeerProtocol.Oldest;
+
+    /// <summary>The highest feature level that the sender supports.</summary>
+    public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
     /// <summary>The sender's name and address. Null in messages to nodes that already know the sender.</summary>
     public SenderContact? Contact { get; init; }

@@ -1,0 +1,56 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>
+/// Simulates an operator who installs a newer release on one node after another while other faults occur. Sometimes the operator goes
+/// back to the older release, even after the feature level has risen. Nodes that are added later may run either release.
+/// </summary>
+internal sealed class RollingUpgrade
+{
+    private const int StepsPerDowngrade = 5;
+    private const int PauseDoublings = 4;
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan MaxDowntime = TimeSpan.FromMilliseconds(600);
+    private readonly SimulatedCluster _cluster;
+    private readonly Nemesis _nemesis;
+    private readonly SplitMix64 _random;
+    private readonly TimeSpan _maxPause;
+    private bool _isStopped;
+
+    public RollingUpgrade(SimulatedCluster cluster, Nemesis nemesis, ulong seed)
+    {
+        (_cluster, _nemesis, _random) = (cluster, nemesis, new(seed ^ 0x0B64_ADE5));
+        _maxPause = MinPause * (1 << (int)_random.Below(PauseDoublings));
+        cluster.Simulation.After(_maxPause, Step);
+    }
+
+    /// <summary>Installs the newer release everywhere. The nodes that still run the older one are killed, and must be restarted.</summary>
+    public void Finish()
+    {
+        _isStopped = true;
+        foreach (var node in _cluster.Nodes)
+        {
+            node.InstalledRelease = SimulatedReleases.Newer;
+            if (node.IsRunning && node.Release != SimulatedReleases.Newer) _cluster.Crash(node, CrashMode.ProcessOnly);
+        }
+    }
+
+    private void Step()
+    {
+        if (_isStopped) return;
+        var release = _random.Below(StepsPerDowngrade) == 0 ? SimulatedReleases.Older : SimulatedReleases.Newer;
+        if (_cluster.Nodes.Where(node => node.InstalledRelease != release).ToList() is { Count: > 0 } candidates)
+        {
+            var node = candidates[(int)_random.Below(candidates.Count)];
+            _cluster.TraceFault($"install a release with feature level {release.SupportedLevel} on {node.Name}");
+            node.InstalledRelease = release;
+            _cluster.Coverage.Installations++;
+            if (node.IsRunning) _nemesis.Restart(node, _random.Between(TimeSpan.Zero, MaxDowntime));
+        }
+
+        _cluster.Simulation.After(_random.Between(TimeSpan.Zero, _maxPause), Step);
+    }
+}

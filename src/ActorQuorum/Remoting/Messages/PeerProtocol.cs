@@ -1,0 +1,19 @@
+using ActorQuorum.Features;
+
+namespace ActorQuorum.Remoting.Messages;
+
+/// <summary>
+/// The versions of peer.proto. A node reads a range of versions, and sends the oldest one that its cluster's feature level allows.
+/// Neighbouring releases therefore understand each other until the level rises.
+/// </summary>
+internal static class PeerProtocol
+{
+    /// <summary>The oldest version that this release reads. Version 1 did not use Akka.Remote.</summary>
+    public const uint Oldest = 2;
+
+    /// <summary>The newest version that this release reads. Version 3 adds level entries, and snapshots that contain a level.</summary>
+    public const uint Newest = 3;
+
+    /// <summary>Returns the version that the members of a cluster send at a feature level.</summary>
+    public static uint ForLevel(int level) => level == FeatureLevel.Initial ? Oldest : Newest;
+}

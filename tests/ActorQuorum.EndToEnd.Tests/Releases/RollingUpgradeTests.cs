@@ -1,0 +1,179 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using ActorQuorum.Client;
+using ActorQuorum.EndToEnd.Tests.Clusters;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Features;
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.EndToEnd.Tests.Releases;
+
+/// <summary>Follows docs/guides/upgrade.md with the real build of an earlier release.</summary>
+public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifetime
+{
+    private const int EntriesPerSnapshot = 60;
+    private const string? ThisBuild = null;
+
+    private Writers _writers = null!;
+
+    // Snapshots are so frequent that a restarted member needs one from the leader, which may run the other release.
+    private RealCluster Cluster { get; } = new(3, $"actorquorum.snapshot {{ entries = {EntriesPerSnapshot}, trailing-entries = 10 }}");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+
+    [Fact]
+    public async Task The_last_release_is_upgraded_under_writes_a_lock_and_a_watch()
+    {
+        var old = await Release.Last.BuildAsync();
+        var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
+        foreach (var node in Cluster.Nodes) node.Library = old;
+        await Cluster.StartAsync();
+        using var client = new QuorumClient([.. Cluster.Nodes.Select(node => node.ClientAddress)]);
+        await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(60) });
+        await using var otherLocks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(60) });
+        var held = await locks.AcquireAsync("job");
+        var waiting = otherLocks.AcquireAsync("job");
+        using CancellationTokenSource stopWriting = new(), stopWatching = new();
+        ConcurrentQueue<StoreEntry> watched = [];
+        var watching = WatchAsync(client.Store, watched, stopWatching.Token);
+        var writing = (_writers = new(Cluster)).RunAsync(3, stopWriting.Token);
+
+        try
+        {
+            await LeadAsync(n3);
+            await ReplaceAsync(n1, ThisBuild);
+            await LeadAsync(n1);
+            await ReplaceAsync(n2, ThisBuild);
+            await ReplaceAsync(n3, old);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == Release.Last.Level);
+
+            // n1 goes back, although this build has led the cluster and written its snapshots.
+            await ReplaceAsync(n1, old);
+            await LeadAsync(n1);
+            await ReplaceAsync(n3, ThisBuild);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == Release.Last.Level);
+
+            await ReplaceAsync(n1, ThisBuild);
+            await WaitForCurrentLevelAsync();
+            await WaitForWritesAsync();
+        }
+        finally
+        {
+            await stopWriting.CancelAsync();
+            await writing;
+        }
+
+        output.WriteLine(_writers.ToString());
+        (held.IsHeld, waiting.IsCompleted).ShouldBe((true, false));
+        (await held.ReleaseAsync()).ShouldBeTrue();
+        (await waiting.WaitAsync(TimeSpan.FromMinutes(2))).FencingToken.ShouldBeGreaterThan(held.FencingToken);
+        await ShouldHaveAllWritesAsync(client.Store, watched, watching);
+        await stopWatching.CancelAsync();
+        await Should.ThrowAsync<OperationCanceledException>(watching);
+    }
+
+    [Fact]
+    public async Task A_release_below_the_level_neither_starts_on_its_data_nor_joins()
+    {
+        var old = await Release.All.Last(release => release.Level < FeatureLevel.Current).BuildAsync();
+        var (n1, n3) = (Cluster.Nodes[0], Cluster.Nodes[2]);
+        await Cluster.StartAsync();
+        await WaitForCurrentLevelAsync();
+        await Eventually.GetAsync("a write succeeds", async () => await n1.PutAsync("k", "v"));
+
+        await n3.KillAsync();
+        n3.Library = old;
+        (await n3.Start().WaitForExitAsync()).ShouldBe(1);
+        n3.Process!.Errors.ShouldContain("was written by a newer version of ActorQuorum");
+        n3.Library = ThisBuild;
+        await Cluster.StartAsync();
+
+        var n4 = Cluster.CreateNewcomer();
+        await Eventually.HoldsAsync("n4 is added", async () =>
+            await AqAsync("member", "add", $"n4={n4.PeerAddress},{n4.ClientAddress}") is var add
+            && (add.ExitCode == 0 || add.HasPrinted("already")));
+        n4.Library = old;
+        await n4.Start("--join", n1.ClientAddress).WaitForOutputAsync("of the peer protocol");
+        await Eventually.HoldsAsync(
+            "a member names the cause", () => Cluster.Running.Any(node => node.Process!.HasPrinted("supports only level")),
+            Cluster.Describe);
+        (await n4.StatusAsync()).ShouldNotBeNull().RaftAppliedIndex.ShouldBe(0UL);
+
+        await n4.KillAsync();
+        n4.Library = ThisBuild;
+        n4.Start("--join", n1.ClientAddress);
+        await Eventually.HoldsAsync(
+            "n4 is a voter", async () => await n4.GetAsync("k") == "v" && await n4.StatusAsync() is { IsLearner: false }, Cluster.Describe);
+    }
+
+    private static async Task WatchAsync(QuorumStore store, ConcurrentQueue<StoreEntry> watched, CancellationToken stop)
+    {
+        await foreach (var changes in store.WatchAsync(StoreRange.StartingWith("w/"), fromRevision: 1, stop))
+            foreach (var change in changes.Changes)
+                watched.Enqueue(change.Entry!);
+    }
+
+    /// <summary>Checks that all members have the acknowledged writes, and that the watch saw each stored write once, in order.</summary>
+    private async Task ShouldHaveAllWritesAsync(QuorumStore store, ConcurrentQueue<StoreEntry> watched, Task watching)
+    {
+        // A write with an unknown outcome may still take effect, so compare only up to this revision.
+        var stored = await store.RangeAsync(StoreRange.StartingWith("w/"), limit: int.MaxValue);
+        string[] keys = [.. stored.Entries.OrderBy(entry => entry.ModRevision).Select(entry => entry.Key.ToString())];
+        await Eventually.HoldsAsync("the watch has caught up", () => watched.Count >= keys.Length || watching.IsCompleted);
+        watched.Where(entry => entry.ModRevision <= stored.Revision).Select(entry => entry.Key.ToString()).ShouldBe(keys);
+        foreach (var node in Cluster.Nodes)
+        {
+            var content = await Eventually.GetAsync("a read succeeds", async () => await node.GetAllAsync("w/", serializable: false));
+            _writers.Acknowledged.Where(write => content.GetValueOrDefault(write.Key) != write.Value).ShouldBeEmpty(node.Name);
+            _writers.Refused.Keys.Where(content.ContainsKey).ShouldBeEmpty(node.Name);
+        }
+    }
+
+    /// <summary>Stops a node with <c>q</c>, lets it fall behind, and starts it with another release.</summary>
+    private async Task ReplaceAsync(RealNode node, string? library)
+    {
+        node.Process!.Type("q");
+        (await node.Process.WaitForExitAsync()).ShouldBe(0, node.Process.ToString());
+        await WaitForWritesAsync();
+        node.Library = library;
+        node.Start();
+        await Eventually.GetAsync($"{node.Name} has caught up", async () => await node.GetAllAsync("none", false), Cluster.Describe);
+        await WaitForWritesAsync();
+    }
+
+    private async Task LeadAsync(RealNode node)
+    {
+        await Eventually.HoldsAsync($"{node.Name} leads", async () =>
+        {
+            var leader = await Cluster.LeaderAsync();
+            if (leader != node && await node.StatusAsync() is { } status) await leader.MoveLeaderAsync(status.Header.MemberId);
+            return leader == node;
+        }, Cluster.Describe);
+        await WaitForWritesAsync();
+    }
+
+    private Task WaitForWritesAsync()
+    {
+        var target = _writers.Acknowledged.Count + (3 * EntriesPerSnapshot);
+        return Eventually.HoldsAsync("writes succeed", () => _writers.Acknowledged.Count >= target, Cluster.Describe);
+    }
+
+    private Task WaitForCurrentLevelAsync() => Eventually.HoldsAsync(
+        "the level has risen", async () => (await GetLevelsAsync()).All(level => level == FeatureLevel.Current), Cluster.Describe);
+
+    private Task<int[]> GetLevelsAsync() => Eventually.GetAsync("all members report their level", async () =>
+    {
+        using var json = JsonDocument.Parse((await AqAsync("status", "-o", "json")).Output);
+        JsonElement[] rows = [.. json.RootElement.EnumerateArray()];
+        return rows.Any(row => row.TryGetProperty("error", out _))
+            ? null
+            : rows.Select(row => row.GetProperty("feature_level").GetInt32()).ToArray();
+    });
+
+    private Task<CliProcess> AqAsync(params string[] arguments) =>
+        CliProcess.RunAsync([.. arguments, "--endpoints", string.Join(',', Cluster.Running.Select(node => node.ClientAddress))]);
+}
