@@ -24,6 +24,8 @@ internal sealed class SimulationRun
     private const int ClientDoublings = 4;
     private const long MinSegmentBytes = 16 << 10;
     private const int SegmentDoublings = 8;
+    private const long TinySegmentBytes = 1 << 10;
+    private const int SeedsPerTinySegments = 4;
     private const int MaxSmallBytes = 500;
     private const int MaxSmallWindow = 8;
     private const long MinCatchUpRateBytes = 8 << 10;
@@ -129,13 +131,14 @@ internal sealed class SimulationRun
 
     /// <summary>
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
-    /// message would hold the whole log of such a short run. Segments are small enough that most runs need several, and the
-    /// catch-up rate is low enough to throttle followers.
+    /// message would hold the whole log of such a short run. Segments are small enough that most runs need several. Some are so
+    /// small that a truncation often reaches into an earlier segment. The catch-up rate is low enough to throttle followers.
     /// </summary>
     private static Func<NodeOptions, NodeOptions> RandomLimits(ulong seed)
     {
         var random = new SplitMix64(seed ^ 0x51A1_1E57);
         var segmentSizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings);
+        if (new SplitMix64(seed ^ 0x7157_5E65).Below(SeedsPerTinySegments) == 0) segmentSizeBytes = TinySegmentBytes;
         var rateBytes = MinCatchUpRateBytes << (int)new SplitMix64(seed ^ 0xCA7C_0ADB).Below(CatchUpRateDoublings);
         NodeOptions WithSegments(NodeOptions node) => node with
         {

@@ -18,7 +18,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
         new("truncation into a deleted segment rejected",
             new Edit("src/ActorQuorum/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
         {
-            FirstSeed = 135, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
+            Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
         },
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.
@@ -31,7 +31,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
         new("request numbers reused after a restart",
             new Edit("src/ActorQuorum/Actors/Requests/PendingRequests.cs", "(long)(seed >> UnusedIdBits)", "0"))
         {
-            FirstSeed = 2291, Nodes = 3, Seconds = 15, Faults = ["Crash", "Reordering", "Pause"],
+            Nodes = 3, Seconds = 15, Faults = ["Crash"],
         },
         new("learner keeps following a dead leader",
             new Edit("src/ActorQuorum.Core/Raft/RaftCore.Timers.cs", "else if (!CanVote || !CanCampaign)", "else if (!CanVote)"))

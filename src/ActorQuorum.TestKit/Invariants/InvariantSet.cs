@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Features;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants.Clients;
@@ -18,6 +19,7 @@ internal sealed class InvariantSet
 {
     private readonly Simulation _simulation;
     private readonly List<ClusterInvariant> _all;
+    private readonly RequestNumbersAreNotReused _requestNumbers = new();
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
     private readonly List<ClusterInvariant> _perStep =
@@ -42,7 +44,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage), Locks = new(simulation, Coverage),
-            Features = new(nodes, Committed, Coverage),
+            Features = new(nodes, Committed, Coverage), _requestNumbers,
             .. _perStep,
         ];
     }
@@ -99,9 +101,11 @@ internal sealed class InvariantSet
         if (effects.Configuration is { Latest.IsJoint: true } && node.Core.Role != Role.Leader) JointConfigurationReceived?.Invoke();
     }
 
-    public void Sent(SimulatedNode node, RaftMessage message)
+    public void Sent(SimulatedNode node, PeerMessage message)
     {
-        foreach (var invariant in _all) invariant.Sent(node, message);
+        _requestNumbers.Sent(node, message);
+        if (message is not Consensus(var raft)) return;
+        foreach (var invariant in _all) invariant.Sent(node, raft);
     }
 
     /// <summary>Called when a node starts with an existing disk.</summary>

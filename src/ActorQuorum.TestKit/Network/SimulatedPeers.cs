@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Network;
 
 /// <summary>The connections of one node to the <see cref="SimulatedNetwork"/>.</summary>
 internal sealed class SimulatedPeers(
-    SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<RaftMessage> beforeSend, Func<bool> acceptsUnknownPeers)
+    SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<PeerMessage> beforeSend, Func<bool> acceptsUnknownPeers)
     : IPeers
 {
     private readonly SortedSet<MemberId> _peers = [.. peers];
@@ -19,14 +19,14 @@ internal sealed class SimulatedPeers(
         return _peers.Contains(from);
     }
 
-    public bool Send(RaftMessage message)
-    {
-        if (!_peers.Contains(message.To)) return false;
-        beforeSend(message);
-        return network.Send(self, message.To, new Consensus(message));
-    }
+    public bool Send(RaftMessage message) => Send(message.To, new Consensus(message));
 
-    public bool Send(MemberId to, PeerMessage message) => _peers.Contains(to) && network.Send(self, to, message);
+    public bool Send(MemberId to, PeerMessage message)
+    {
+        if (!_peers.Contains(to)) return false;
+        beforeSend(message);
+        return network.Send(self, to, message);
+    }
 
     public void Connect(MemberId member, PeerAddress address)
     {
