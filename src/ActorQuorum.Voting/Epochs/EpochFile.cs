@@ -13,9 +13,11 @@ namespace ActorQuorum.Voting.Epochs;
 internal sealed class EpochFile : IEpochStore
 {
     public const string Name = "epoch";
+    public const string Title = "actorquorum-epoch";
+    public const int Format = 1;
+
     private const string LockName = "lock";
     private const int MaxFileBytes = 4096;
-    private const string Title = "actorquorum-epoch 1";
 
     private readonly IFileSystem _files;
     private readonly string _directory;
@@ -37,6 +39,7 @@ internal sealed class EpochFile : IEpochStore
     /// <exception cref="DataDirectoryException">
     /// The directory is in use by another process, belongs to another cluster, or contains a damaged epoch file.
     /// </exception>
+    /// <exception cref="NewerFormatException">A newer version wrote the epoch file.</exception>
     public static EpochFile Open(IFileSystem files, string directory, ulong clusterId)
     {
         files.CreateDirectory(directory);
@@ -83,7 +86,7 @@ internal sealed class EpochFile : IEpochStore
     {
         var text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Title}\ncluster {_clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
+            $"{Title} {Format}\ncluster {_clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
             + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
         return text + ChecksumLine(text);
     }
@@ -92,7 +95,8 @@ internal sealed class EpochFile : IEpochStore
     {
         var checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         var lines = text.Split('\n');
-        if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt]) || lines.Length != 7 || lines[0] != Title
+        if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])
+            || FormatVersions.ReadFromText(text, Title, Format, "the epoch file", path) != Format || lines.Length != 7
             || !TryRead(lines[1], "cluster ", NumberStyles.AllowHexSpecifier, out var cluster)
             || !TryRead(lines[2], "formation ", NumberStyles.AllowHexSpecifier, out var formation)
             || !TryRead(lines[3], "founded ", NumberStyles.None, out var founded) || founded > long.MaxValue

@@ -44,6 +44,7 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
     /// <exception cref="StorageDamagedException">The identity file is damaged.</exception>
+    /// <exception cref="NewerFormatException">A newer version wrote to the directory.</exception>
     public static DataDirectory Open(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
     {
@@ -68,6 +69,7 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>Opens the existing data directory of a stopped node.</summary>
     /// <exception cref="DataDirectoryException">There is no data directory at this path, or another process has locked it.</exception>
     /// <exception cref="StorageDamagedException">The identity file is damaged.</exception>
+    /// <exception cref="NewerFormatException">A newer version wrote to the directory.</exception>
     public static DataDirectory OpenStopped(IFileSystem files, string path)
     {
         IReadOnlyList<string> names;
@@ -85,7 +87,7 @@ internal sealed class DataDirectory : IDisposable
         IDisposable directoryLock = AcquireLock(files, path);
         try
         {
-            var directory = new DataDirectory(path, IdentityFile.Read(files, path), directoryLock);
+            var directory = new DataDirectory(path, ReadIdentityAndCheckFormats(files, path), directoryLock);
             if (!HasLog(files, directory.LogDirectory) && EraDirectories.FindData(files, path).Count > 0)
                 throw MissingLogError(files, path, directory.LogDirectory);
             files.FlushDirectory(path);
@@ -158,6 +160,13 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
+    private static IdentityFile ReadIdentityAndCheckFormats(IFileSystem files, string path)
+    {
+        IdentityFile identity = IdentityFile.Read(files, path);
+        NewerFormatCheck.Run(files, path, identity.Era);
+        return identity;
+    }
+
     private static IdentityFile ReadOrCreateIdentity(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
     {
@@ -173,7 +182,7 @@ internal sealed class DataDirectory : IDisposable
             return Initialize(files, path, clusterId, member, memberName, newIncarnation);
         }
 
-        IdentityFile identity = IdentityFile.Read(files, path);
+        IdentityFile identity = ReadIdentityAndCheckFormats(files, path);
         if (identity.ConfiguredClusterId != clusterId || identity.Member != member || identity.MemberName != memberName)
         {
             throw new DataDirectoryException(

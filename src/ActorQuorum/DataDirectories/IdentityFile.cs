@@ -11,6 +11,8 @@ namespace ActorQuorum.DataDirectories;
 internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string MemberName, ulong Incarnation)
 {
     public const string Name = "identity";
+    public const string Title = "actorquorum-identity";
+    public const int NewestFormat = ResetFormat;
 
     /// <summary>
     /// How many times <c>reset</c>, <c>solo</c> or <c>recover</c> has replaced the directory's content. Each era has its own log and
@@ -31,10 +33,9 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public bool IsReset { get; init; }
 
     private const int MaxFileBytes = 4096;
-    private const string Title = "actorquorum-identity ";
-    private const string Format = "1";
-    private const string EraFormat = "2";
-    private const string ResetFormat = "3";
+    private const int Format = 1;
+    private const int EraFormat = 2;
+    private const int ResetFormat = 3;
     private const string ResetLine = "reset";
 
     public static IdentityFile Read(IFileSystem files, string directory)
@@ -58,7 +59,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     {
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Title}{(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\n"
+            $"{Title} {(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\n"
             + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
         if (Era != 0)
             text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n");
@@ -73,10 +74,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
         int checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt]))
             throw Damaged(path);
-        string format = lines[0].StartsWith(Title, StringComparison.Ordinal) ? lines[0][Title.Length..] : throw Damaged(path);
-        if (format is not (Format or EraFormat or ResetFormat))
-            throw new NewerFormatException(
-                path, 0, $"the identity has format {format}, but this release only reads the formats {Format} to {ResetFormat}");
+        int? format = FormatVersions.ReadFromText(text, Title, NewestFormat, "the identity", path);
         if (lines.Length >= 7 && lines[3].StartsWith("name ", StringComparison.Ordinal)
             && ParseHex(lines[1], "cluster ") is { } cluster && ParseHex(lines[2], "member ") is { } member
             && ParseHex(lines[4], "incarnation ") is { } incarnation && incarnation != 0)

@@ -13,13 +13,15 @@ namespace ActorQuorum.DataDirectories;
 internal static class JoinFile
 {
     public const string Name = "joined";
+    public const string Title = "actorquorum-join";
+    public const int Format = 1;
 
     private const int MaxFileBytes = 64 << 10;
-    private const string Title = "actorquorum-join 1";
     private const string Placeholder = "-";
 
     /// <summary>Reads the file. Returns null if the node did not join a cluster.</summary>
     /// <exception cref="StorageDamagedException">The file is damaged.</exception>
+    /// <exception cref="NewerFormatException">A newer version wrote the file.</exception>
     public static ClusterJoin? Read(IFileSystem files, string directory)
     {
         IReadOnlyList<string> names;
@@ -37,7 +39,8 @@ internal static class JoinFile
         using var file = files.Open(path, create: false);
         if (file.Length > MaxFileBytes) throw Damaged(path);
         var bytes = new byte[file.Length];
-        return file.Read(0, bytes) == bytes.Length && Parse(Encoding.UTF8.GetString(bytes)) is { } join ? join : throw Damaged(path);
+        if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
+        return Parse(Encoding.UTF8.GetString(bytes), path) ?? throw Damaged(path);
     }
 
     /// <summary>Durably writes the file. Call this method before writing the identity file.</summary>
@@ -49,7 +52,8 @@ internal static class JoinFile
 
     private static string ToText(ClusterJoin join)
     {
-        var text = new StringBuilder(Title).Append('\n')
+        var text = new StringBuilder()
+            .Append(CultureInfo.InvariantCulture, $"{Title} {Format}\n")
             .Append(CultureInfo.InvariantCulture, $"cluster {join.ClusterId:x16}\n")
             .Append(CultureInfo.InvariantCulture, $"self {join.Self.Value:x16}\n");
         foreach (var member in join.Members)
@@ -61,12 +65,12 @@ internal static class JoinFile
         return text.Append(ChecksumLine(text.ToString())).ToString();
     }
 
-    private static ClusterJoin? Parse(string text)
+    private static ClusterJoin? Parse(string text, string path)
     {
         var checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])) return null;
         var lines = text[..checksumAt].Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        if (lines.Length < 4 || lines[0] != Title) return null;
+        if (FormatVersions.ReadFromText(text, Title, Format, "the join file", path) != Format || lines.Length < 4) return null;
         if (ParseHex(lines[1], "cluster ") is not { } cluster || ParseHex(lines[2], "self ") is not { } self) return null;
         var members = new List<MemberInfo>();
         foreach (var line in lines[3..])

@@ -29,12 +29,12 @@ internal sealed class DataDirectoryException : IOException
     internal bool IsInUse { get; init; }
 }
 
-/// <summary>Thrown when a newer version wrote the data directory in a format that this version cannot read.</summary>
+/// <summary>Thrown when a newer version wrote a file in a format that this version cannot read.</summary>
 internal sealed class NewerFormatException : IOException
 {
     public NewerFormatException(string file, long offset, string problem)
         : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
-            + "Start the node with that version. Nothing was changed.")
+            + "Use that version or a later one. Nothing was changed.")
     {
     }
 }

@@ -161,6 +161,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     private void Apply(Record record, string path, int offset)
     {
+        RecordFormat.ThrowIfNewer(record, path, offset);
         HasCleanEnd = record.Kind == RecordKind.CleanStop;
         string? error = null;
         switch (record.Kind)
@@ -179,7 +180,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                     Segments.MarkLogStart();
                 break;
             default:
-                throw new NewerFormatException(path, offset, $"a record has the unknown kind {(int)record.Kind}");
+                throw new InvalidOperationException($"Recovery does not handle records of kind {record.Kind}.");
         }
 
         if (error is not null)

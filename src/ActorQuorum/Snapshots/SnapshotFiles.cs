@@ -164,7 +164,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         }
     }
 
-    private static long? ParseIndex(string name) =>
+    /// <summary>Returns the index from a file name, or null if the file is not a snapshot.</summary>
+    public static long? ParseIndex(string name) =>
         name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out long index) && index > 0
             ? index

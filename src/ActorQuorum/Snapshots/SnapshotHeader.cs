@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Files;
 
 namespace ActorQuorum.Snapshots;
@@ -74,6 +75,9 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
         if (version != FormatVersion)
             throw new NewerFormatException(
                 path, 8, $"the snapshot has format {version}, but this release only reads format {FormatVersion}");
+        int membership = SnapshotMetadata.ReadMembershipVersion(header[FixedBytes..^CrcBytes]);
+        if (FormatVersions.DescribeIfNewer("the membership", membership, MembershipEncoding.Version) is { } problem)
+            throw new NewerFormatException(path, FixedBytes, problem);
         return Parse(header) ?? throw new SnapshotDamagedException(path, 16, "the header is invalid, although its checksum matches");
     }
 

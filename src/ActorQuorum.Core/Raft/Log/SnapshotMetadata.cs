@@ -45,6 +45,14 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
         return writer.ToArray();
     }
 
+    /// <summary>Returns the version of the membership in encoded metadata, even if this release cannot decode that version.</summary>
+    public static int ReadMembershipVersion(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        _ = (reader.ReadNonNegative(), reader.ReadNonNegative());
+        return MembershipEncoding.ReadVersion(reader.ReadBytes(reader.ReadUInt16()));
+    }
+
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out SnapshotMetadata metadata)
     {
         metadata = None;

@@ -8,8 +8,10 @@ namespace ActorQuorum.Core.Raft.Members;
 /// </summary>
 internal static class MembershipEncoding
 {
+    /// <summary>The newest version. The original format counts as version 1.</summary>
+    public const byte Version = 2;
+
     private const int BytesPerVoter = 16;
-    private const byte Version = 2;
     private const byte VoterFlag = 1;
     private const byte OutgoingFlag = 2;
 
@@ -28,6 +30,9 @@ internal static class MembershipEncoding
         foreach (var member in membership.Members) Write(writer, member);
         return writer.ToArray();
     }
+
+    /// <summary>Returns the version of an encoded configuration, without checking the rest of it.</summary>
+    public static int ReadVersion(ReadOnlySpan<byte> bytes) => bytes is [0, 0, 0, 0, 0, 0, 0, 0, var version, ..] ? version : 1;
 
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out Membership membership)
     {

@@ -39,7 +39,8 @@ internal sealed partial class SnapshotActor
 
         public string? Damage { get; set; }
 
-        public string? ClusterMismatch { get; set; }
+        /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
+        public string? Refusal { get; set; }
 
         public SnapshotHeader? Head { get; set; }
 

@@ -193,7 +193,7 @@ internal sealed partial class SnapshotActor
             using var reader = new SnapshotReader(_files.Files.Open(incoming.Path, create: false), incoming.Path, withHash: true);
             if (reader.Header.ClusterId != _files.ClusterId)
             {
-                incoming.ClusterMismatch =
+                incoming.Refusal =
                     $"it belongs to cluster {reader.Header.ClusterId:x16}, but this node belongs to cluster {_files.ClusterId:x16}";
                 return;
             }
@@ -205,7 +205,12 @@ internal sealed partial class SnapshotActor
             reader.Finish();
             (incoming.Head, incoming.Restore) = (reader.Header, restore);
         }
-        catch (Exception damage) when (damage is SnapshotDamagedException or NewerFormatException)
+        catch (NewerFormatException newer)
+        {
+            // If this were reported as damage, the leader would discard its intact snapshot.
+            incoming.Refusal = newer.Message;
+        }
+        catch (SnapshotDamagedException damage)
         {
             incoming.Damage = damage.Message;
         }
@@ -213,9 +218,9 @@ internal sealed partial class SnapshotActor
 
     private void OnChecked(IncomingTransfer incoming)
     {
-        if (incoming.ClusterMismatch is { } foreign)
+        if (incoming.Refusal is { } refusal)
         {
-            Refuse(incoming, SnapshotReceipt.Refused, foreign);
+            Refuse(incoming, SnapshotReceipt.Refused, refusal);
         }
         else if (incoming.Damage is { } damage)
         {

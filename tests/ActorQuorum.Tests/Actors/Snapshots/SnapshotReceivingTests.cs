@@ -1,5 +1,7 @@
 using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Storage;
 using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
@@ -110,6 +112,25 @@ public sealed class SnapshotReceivingTests
         answer.Receipt.ShouldBe(SnapshotReceipt.Refused);
         answer.Detail!.ShouldContain("it belongs to cluster 0000000000000bad, but this node belongs to cluster 00000000000000c1");
         _rig.Files.ShouldBeEmpty();
+        _rig.Election.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_snapshot_of_a_newer_format_is_refused_and_not_reported_as_damaged()
+    {
+        var disk = new SimulatedDisk(1);
+        disk.CreateDirectory("snapshots");
+        using (var writer = new SnapshotWriter(disk.Open("snapshots/a", create: true), SnapshotRig.Head(9)))
+        {
+            writer.Write([KeyValueRestore.NewestFormat + 1]);
+            writer.Complete();
+        }
+
+        var bytes = disk.Bytes("snapshots/a");
+        _rig.Ask(Second, Offer(bytes.Length));
+        var answer = _rig.Ask(Second, Chunk(Transfer, 0, bytes));
+        answer.Receipt.ShouldBe(SnapshotReceipt.Refused);
+        answer.Detail!.ShouldContain("was written by a newer version of ActorQuorum: the state has format");
         _rig.Election.ShouldBeEmpty();
     }
 
