@@ -1,0 +1,66 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using System.Text.Unicode;
+using static ActorQuorum.Formats.Generator.Answers.Gateway;
+
+namespace ActorQuorum.Formats.Generator.Answers;
+
+/// <summary>Reads all keys at every revision, and lists how each revision differs from the one before.</summary>
+internal static class History
+{
+    private const int OutOfRange = 11;
+    private const int MaxShownBytes = 64;
+    private static readonly byte[] s_allKeys = [0];
+
+    public static async Task<List<string>> ReadAsync(Gateway node)
+    {
+        var newest = Number((await node.CallAsync("kv/range", new { key = s_allKeys }))["header"]!["revision"]);
+        List<string> lines = [$"revision {newest}"];
+        Dictionary<string, string> before = [];
+        var oldest = 1L;
+        for (var revision = 1L; revision <= newest; revision++)
+        {
+            if (await ReadKeysAsync(node, revision) is not { } keys)
+            {
+                oldest = revision + 1;
+                continue;
+            }
+
+            var changes = before.Keys.Except(keys.Keys).Select(key => $"{key} deleted").Concat(keys.Values.Except(before.Values));
+            lines.AddRange(changes.Order(StringComparer.Ordinal).Select(change => $"at {revision}: {change}"));
+            before = keys;
+        }
+
+        lines.Insert(1, $"oldest readable revision {oldest}");
+        return lines;
+    }
+
+    public static string Describe(JsonNode pair) =>
+        $"{Show(pair["key"])} = {Show(pair["value"])}, created {Number(pair["create_revision"])}, "
+        + $"modified {Number(pair["mod_revision"])}, version {Number(pair["version"])}"
+        + (pair["lease"] is { } lease ? $", lease {lease}" : "");
+
+    /// <summary>Shows bytes as text if they are printable, as a hash if they are long, and otherwise in hexadecimal.</summary>
+    public static string Show(JsonNode? base64)
+    {
+        var bytes = Bytes(base64);
+        if (bytes.Length > MaxShownBytes) return $"{bytes.Length} bytes with SHA-256 {Convert.ToHexStringLower(SHA256.HashData(bytes))}";
+        var text = Encoding.UTF8.GetString(bytes);
+        return Utf8.IsValid(bytes) && !text.Any(char.IsControl) ? $"\"{text}\"" : $"0x{Convert.ToHexStringLower(bytes)}";
+    }
+
+    /// <summary>Returns null if the revision is compacted.</summary>
+    private static async Task<Dictionary<string, string>?> ReadKeysAsync(Gateway node, long revision)
+    {
+        try
+        {
+            var answer = await node.CallAsync("kv/range", new { key = s_allKeys, range_end = s_allKeys, revision, serializable = true });
+            return Items(answer["kvs"]).ToDictionary(pair => Show(pair["key"]), Describe);
+        }
+        catch (GatewayException e) when (e.Code == OutOfRange)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Formats.Generator.Answers;
+using ActorQuorum.Local;
+using ActorQuorum.Server;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorQuorum.Formats.Tests.Harness;
+
+/// <summary>Runs today's nodes on an example. Peers are connected in memory, so the stored addresses are only names.</summary>
+internal sealed class ExampleNodes(Example example) : IAsyncDisposable
+{
+    private readonly Config _network = InMemoryTransport.Settings($"example{Guid.NewGuid():n}");
+    private readonly Dictionary<string, (QuorumNode Node, EtcdServer Server, Gateway Gateway)> _running = [];
+
+    public Gateway this[string name] => _running[name].Gateway;
+
+    public async Task StartAsync(params IEnumerable<string> names)
+    {
+        foreach (var name in names)
+        {
+            // With the default intervals, no new snapshot replaces the stored one during a test.
+            var options = example.GetOptions(name) with { Akka = _network, Snapshot = new() };
+            var node = await QuorumNode.StartAsync(options);
+            var server = await EtcdServer.StartAsync(node, "127.0.0.1:0", options.Limits, NullLoggerFactory.Instance, default);
+            _running.Add(name, (node, server, new(server.Address)));
+        }
+    }
+
+    /// <summary>Checks every running node. Afterwards, the gateways are logged in as root if the example has users.</summary>
+    public async Task ShouldAnswerAsync(IReadOnlyList<Answer> expected)
+    {
+        expected.ShouldContain(answer => answer.Question == "history");
+        foreach (var (name, (_, _, gateway)) in _running)
+        {
+            await Eventually.ShouldBeAsync(gateway.IsReadyAsync, $"{name} serves reads");
+            var actual = await Transcript.RecordAsync(gateway, expected.Select(answer => answer.Question));
+            actual.ShouldBe(string.Concat(expected), name);
+        }
+    }
+
+    public async Task StopAsync()
+    {
+        foreach (var (node, server, gateway) in _running.Values)
+        {
+            gateway.Dispose();
+            await server.DisposeAsync();
+            await node.DisposeAsync();
+        }
+
+        _running.Clear();
+    }
+
+    public async ValueTask DisposeAsync() => await StopAsync();
+}
