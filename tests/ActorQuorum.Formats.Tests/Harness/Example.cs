@@ -30,7 +30,7 @@ internal sealed class Example : IDisposable
 
     public string Root { get; } = Directory.CreateTempSubdirectory("actorquorum-formats-").FullName;
 
-    /// <summary>What the build that wrote the example answered.</summary>
+    /// <summary>The answers of the build that wrote the example.</summary>
     public IReadOnlyList<Answer> Answers { get; }
 
     /// <summary>The answers that stay true when the data moves to a new cluster.</summary>

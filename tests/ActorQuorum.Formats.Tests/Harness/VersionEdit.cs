@@ -11,7 +11,7 @@ namespace ActorQuorum.Formats.Tests.Harness;
 
 /// <summary>Raises one version byte of a file. With new checksums, the file has a newer format. Without them, it is damaged.</summary>
 /// <param name="Pattern">Matches the name of the file.</param>
-/// <param name="Problem">What the refusal must say.</param>
+/// <param name="Problem">A part of the expected error message.</param>
 /// <param name="Raise">Changes the byte, and returns an action that corrects the checksums.</param>
 internal sealed record VersionEdit(string Pattern, string Problem, Func<byte[], Action> Raise)
 {
