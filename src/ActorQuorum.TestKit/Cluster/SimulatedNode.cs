@@ -208,6 +208,7 @@ public sealed partial class SimulatedNode
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Identity = NodeIdentity.Find(Disk, _options);
         var storage = NodeStorage.Open(Disk, _options, Identity, NewIncarnation, store);
+        SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, () => _simulation.Now);
         var peers = new SimulatedPeers(
             _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),

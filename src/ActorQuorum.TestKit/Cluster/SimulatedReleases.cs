@@ -1,5 +1,8 @@
 using System.Collections.Frozen;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Features;
+using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.TestKit.Cluster;
@@ -20,4 +23,15 @@ internal static class SimulatedReleases
 
     public static CommandSet Older { get; } =
         new(FeatureLevel.Current - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Current).ToFrozenDictionary());
+
+    /// <summary>Refuses a log with a level above that of <paramref name="release"/>, as the recovery of that release would.</summary>
+    /// <exception cref="NewerFormatException">The log has such a level. The storage is closed.</exception>
+    public static void CloseIfNewer(NodeStorage storage, CommandSet release)
+    {
+        var levels = storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.FeatureLevel);
+        if (levels.All(entry => FeatureLevel.Decode(entry.Payload.Span) <= release.SupportedLevel)) return;
+        storage.Log.Dispose();
+        storage.Dispose();
+        throw new NewerFormatException("the log", 0, "an entry raises the feature level");
+    }
 }
