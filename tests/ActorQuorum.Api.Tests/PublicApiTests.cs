@@ -1,45 +1,88 @@
+using System.Diagnostics;
 using System.Reflection;
-using PublicApiGenerator;
 
 namespace ActorQuorum.Api.Tests;
 
-/// <summary>
-/// Compares the public API of each package with <c>PACKAGE.verified.txt</c>. After an intentional change, replace that file with
-/// the new <c>PACKAGE.received.txt</c>.
-/// </summary>
-[Trait("Issue", "16.1")]
+/// <summary>The build compares each library with its <c>PublicAPI.Shipped.txt</c>. These tests ensure that the lists only grow.</summary>
 public sealed class PublicApiTests
 {
-    private const string Main = "ActorQuorum";
+    private const string ListName = "PublicAPI.Shipped.txt";
 
-    private const string Core = "ActorQuorum.Core";
+    private static readonly string s_source = Path.Combine(Repository.Root, "src");
 
-    private static readonly ApiGeneratorOptions s_options = new()
-    {
-        IncludeAssemblyAttributes = false,
-
-        // These attributes contain numbers that the compiler chooses.
-        ExcludeAttributes = ["System.Runtime.CompilerServices.AsyncIteratorStateMachineAttribute"],
-    };
-
-    public static TheoryData<string> Packages =>
+    public static TheoryData<string> Libraries =>
     [
-        .. Directory.EnumerateFiles(AppContext.BaseDirectory, $"{Main}*.dll").Select(file => Path.GetFileNameWithoutExtension(file))
-            .Where(name => name != Core && !name.EndsWith(".Tests", StringComparison.Ordinal)),
+        .. Directory.EnumerateFiles(AppContext.BaseDirectory, "ActorQuorum*.dll").Select(file => Path.GetFileNameWithoutExtension(file))
+            .Where(name => !name.EndsWith(".Tests", StringComparison.Ordinal)),
     ];
 
-    [Theory]
-    [MemberData(nameof(Packages))]
-    public Task The_public_API_has_not_changed(string package)
+    [SkippableFact]
+    public async Task Every_line_that_was_ever_committed_is_still_listed()
     {
-        string[] assemblies = package == Main ? [Core, Main] : [package];
-        var api = string.Join('\n', assemblies.Select(name => Assembly.Load(name).GeneratePublicApi(s_options)));
-        return Verify(api).UseFileName(package);
+        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
+        var committed = await ReadCommittedLinesAsync();
+
+        var missing = committed.SelectMany(list => list.Select(WithoutVirtual).Except(ReadList(list.Key).Select(WithoutVirtual)));
+
+        committed.ShouldNotBeEmpty();
+        missing.ShouldBeEmpty("Released API must stay. Restore it, and mark it [Obsolete] if it has a replacement.");
+    }
+
+    [Fact]
+    public void No_line_is_marked_as_removed() =>
+        Directory.EnumerateFiles(s_source, "PublicAPI.*.txt", SearchOption.AllDirectories).SelectMany(File.ReadLines)
+            .Where(line => line.Contains("*REMOVED*", StringComparison.Ordinal)).ShouldBeEmpty();
+
+    [Fact]
+    public void No_API_is_listed_as_unshipped() =>
+        Directory.EnumerateFiles(s_source, "PublicAPI.Unshipped.txt", SearchOption.AllDirectories).SelectMany(File.ReadLines)
+            .ShouldBe(["#nullable enable"], $"Everything on main is released. Move the lines to {ListName}.");
+
+    /// <summary>Fails if the analyzer is turned off, or if a library has no list.</summary>
+    [Theory]
+    [MemberData(nameof(Libraries))]
+    public void Every_public_type_is_listed(string library)
+    {
+        var listed = ReadList($"src/{library}/{ListName}").Select(line => line.Split('<')[0]);
+        var types = Assembly.Load(library).ExportedTypes.Select(type => type.FullName!.Split('`')[0].Replace('+', '.'));
+
+        types.Except(listed).ShouldBeEmpty();
     }
 
     [Theory]
-    [InlineData(Core)]
-    [MemberData(nameof(Packages))]
-    public void No_public_type_is_in_a_namespace_called_Core(string assembly) =>
-        Assembly.Load(assembly).ExportedTypes.ShouldAllBe(type => !type.Namespace!.StartsWith(Core, StringComparison.Ordinal));
+    [MemberData(nameof(Libraries))]
+    public void No_public_type_is_in_a_namespace_called_Core(string library) =>
+        Assembly.Load(library).ExportedTypes.ShouldAllBe(type => !type.Namespace!.StartsWith("ActorQuorum.Core", StringComparison.Ordinal));
+
+    /// <summary>Unsealing a record makes two generated members virtual, which does not affect callers.</summary>
+    private static string WithoutVirtual(string line) => line.StartsWith("virtual ", StringComparison.Ordinal)
+        && (line.Contains(".<Clone>$(", StringComparison.Ordinal) || line.Contains(".Equals(", StringComparison.Ordinal))
+            ? line["virtual ".Length..]
+            : line;
+
+    private static string[] ReadList(string path) =>
+        Path.Combine(Repository.Root, path) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
+
+    /// <summary>Returns the lines that any commit has added, by file.</summary>
+    private static async Task<ILookup<string, string>> ReadCommittedLinesAsync()
+    {
+        const string FileMark = "+++ ";
+        string[] arguments =
+        [
+            "-C", Repository.Root, "log", "--full-history", "--diff-merges=separate", "--patch", "--unified=0", "--format=",
+            "--no-renames", "--no-prefix", "--no-color", "--", $"src/*/{ListName}",
+        ];
+        using var git = Process.Start(new ProcessStartInfo("git", arguments) { RedirectStandardOutput = true })!;
+        var added = new List<(string File, string Line)>();
+        var file = "";
+        while (await git.StandardOutput.ReadLineAsync() is { } line)
+        {
+            if (line.StartsWith(FileMark, StringComparison.Ordinal)) file = line[FileMark.Length..];
+            else if (line.StartsWith('+')) added.Add((file, line[1..]));
+        }
+
+        await git.WaitForExitAsync();
+        git.ExitCode.ShouldBe(0);
+        return added.ToLookup(entry => entry.File, entry => entry.Line);
+    }
 }
