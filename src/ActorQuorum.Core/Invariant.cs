@@ -1,8 +1,9 @@
 namespace ActorQuorum.Core;
 
 /// <summary>Thrown when an invariant is violated. The node must stop before the error spreads to other nodes.</summary>
-internal sealed class InvariantViolationException : Exception
+public sealed class InvariantViolationException : Exception
 {
+    /// <summary>Creates the exception.</summary>
     public InvariantViolationException(string message)
         : base($"invariant broken: {message}. The node is stopping to contain the error. Keep its data directory and report this error.")
     {

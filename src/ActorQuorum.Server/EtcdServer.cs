@@ -13,7 +13,7 @@ using Microsoft.Extensions.Options;
 namespace ActorQuorum.Server;
 
 /// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
-public sealed class EtcdServer : IAsyncDisposable
+public sealed partial class EtcdServer : IAsyncDisposable
 {
     // The stream limit per connection is the node's pending-request limit divided by ConnectionsToFill, so that one client cannot
     // exhaust it. MinStreams leaves enough streams for a client that waits for many locks.

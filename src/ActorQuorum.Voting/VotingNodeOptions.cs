@@ -5,7 +5,7 @@ using Akka.Configuration;
 namespace ActorQuorum.Voting;
 
 /// <summary>The settings of a node in the constant election. <c>reference.conf</c> explains each default.</summary>
-public sealed record VotingNodeOptions
+public sealed partial record VotingNodeOptions
 {
     /// <summary>
     /// The name of the node (<c>node.name</c>). It must be at most 300 characters long and unique among the running nodes.

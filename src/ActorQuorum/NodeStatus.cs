@@ -1,7 +1,7 @@
 namespace ActorQuorum;
 
 /// <summary>A node's point-in-time view of itself and its cluster.</summary>
-public sealed record NodeStatus
+public sealed partial record NodeStatus
 {
     /// <summary>The id of the cluster.</summary>
     public required ulong ClusterId { get; init; }

@@ -24,6 +24,10 @@ public enum QuorumError
     /// </summary>
     NoSpace,
 
+    /// <summary>The former name of <see cref="NoSpace"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
+    [Obsolete("Use NoSpace.", DiagnosticId = Obsoletion.Id)]
+    DiskNearlyFull = NoSpace,
+
     /// <summary>The node is stopping or has stopped.</summary>
     Stopped,
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using ActorQuorum.Actors.Startup;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Processors;

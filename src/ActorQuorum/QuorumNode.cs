@@ -47,7 +47,9 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 
-    internal static Task<QuorumNode> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken = default)
+    /// <summary>Starts a node that has no processors.</summary>
+    [System.Runtime.CompilerServices.OverloadResolutionPriority(-1)] // A null argument fits the other overload too.
+    public static Task<QuorumNode> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         return StartAsync(options, new QuorumBuilder(), loggers, cancellationToken);

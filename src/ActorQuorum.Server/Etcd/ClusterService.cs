@@ -1,5 +1,4 @@
 using ActorQuorum.Auth;
-using ActorQuorum.Capabilities;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Auth;

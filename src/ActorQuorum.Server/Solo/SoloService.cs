@@ -1,4 +1,3 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Solo.Wire;
 using Grpc.Core;

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Configuration;
 
 /// <summary>The addresses of a node in a constant election, and how the nodes find each other (<c>discovery</c>).</summary>
-public sealed record DiscoveryOptions
+public sealed partial record DiscoveryOptions
 {
     /// <summary>The host:port to listen on for other nodes. 0.0.0.0 means all addresses (<c>discovery.listen</c>).</summary>
     public string Listen { get; init; } = "0.0.0.0:8080";

@@ -1,7 +1,9 @@
 namespace ActorQuorum.Files;
 
+#pragma warning disable AQ0100 // The base types are obsolete for programs, which can still catch them.
+
 /// <summary>Thrown when data that was already on disk is missing or damaged. The node does not start.</summary>
-internal sealed class StorageDamagedException : IOException
+internal sealed class StorageDamagedException : Storage.StorageDamagedException
 {
     public StorageDamagedException(string file, long offset, string problem)
         : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash cannot cause this damage, and acknowledged entries "
@@ -11,14 +13,10 @@ internal sealed class StorageDamagedException : IOException
         File = file;
         Offset = offset;
     }
-
-    public string File { get; }
-
-    public long Offset { get; }
 }
 
 /// <summary>Thrown when a node cannot use its data directory, because it is locked, incomplete, or belongs to another node.</summary>
-internal sealed class DataDirectoryException : IOException
+internal sealed class DataDirectoryException : Storage.DataDirectoryException
 {
     public DataDirectoryException(string message, Exception? innerException = null)
         : base(message, innerException)
@@ -30,7 +28,7 @@ internal sealed class DataDirectoryException : IOException
 }
 
 /// <summary>Thrown when a newer version wrote the data directory in a format that this version cannot read.</summary>
-internal sealed class NewerFormatException : IOException
+internal sealed class NewerFormatException : Storage.NewerFormatException
 {
     public NewerFormatException(string file, long offset, string problem)
         : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
@@ -39,7 +37,7 @@ internal sealed class NewerFormatException : IOException
     }
 }
 
-internal sealed class DiskFullException : IOException
+internal sealed class DiskFullException : Storage.DiskFullException
 {
     public DiskFullException(string file, Exception? innerException = null)
         : base($"The disk is full: {file} cannot grow. Free some space, then start the node again.", innerException)
@@ -48,7 +46,7 @@ internal sealed class DiskFullException : IOException
 }
 
 /// <summary>Thrown when a snapshot is incomplete or damaged, or is not a snapshot. Nothing was changed.</summary>
-internal sealed class SnapshotDamagedException : IOException
+internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedException
 {
     public SnapshotDamagedException(string file, long offset, string problem)
         : base($"The snapshot {file} is damaged at offset {offset}: {problem}. Use another copy. Nothing was changed.")
@@ -57,10 +55,4 @@ internal sealed class SnapshotDamagedException : IOException
         Offset = offset;
         Problem = problem;
     }
-
-    public string File { get; }
-
-    public long Offset { get; }
-
-    public string Problem { get; }
 }

@@ -25,6 +25,7 @@ internal static class NodeSystem
         var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
         if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
+        if (options.Frames is { } frames) setup = setup.And(frames);
         try
         {
             var system = ActorSystem.Create(Name, setup);

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting;
 using Akka.Configuration;
@@ -29,6 +30,9 @@ internal sealed record NodeSystemOptions
 
     /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>
     public Config? Akka { get; init; }
+
+    /// <summary>The program's frame transport, if it has one.</summary>
+    public FrameNetwork? Frames { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }
 }

@@ -9,7 +9,7 @@ namespace ActorQuorum.Local;
 
 /// <summary>An Akka.Remote transport that connects nodes within one process, without ports. Each node has its own instance.</summary>
 #pragma warning disable CA1852 // A test derives from it.
-internal class InMemoryTransport : Transport
+internal class InMemoryTransport : Akka.Remote.Transport.Transport
 {
     private static readonly ConcurrentDictionary<Address, IAssociationEventListener> s_listeners = new();
     private Address? _address;

@@ -118,7 +118,7 @@ internal sealed class NodeInstruments : IDisposable
 
     private static long Lag(CoreStatus core) => Math.Max(0, core.CommitIndex - core.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Select(
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
         error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", error.ToString())));
 
     private static IEnumerable<Measurement<long>> MeasureMailboxes(NodeActors actors) => actors.Mailboxes.Select(

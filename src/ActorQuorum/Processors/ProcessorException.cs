@@ -5,7 +5,7 @@ namespace ActorQuorum.Processors;
 /// the result, so it must be the same on every node. Any other exception also discards the changes, but is only logged and not returned
 /// to the caller, because its message can differ between nodes.
 /// </summary>
-public sealed class ProcessorException : Exception
+public class ProcessorException : Exception
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="message">

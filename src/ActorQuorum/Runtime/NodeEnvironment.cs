@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Actors.Startup;
+using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Hosting;
@@ -30,7 +31,10 @@ internal sealed class NodeEnvironment : IAsyncDisposable
 
     public ActorEnvironment Actors { get; }
 
-    public IPeers Peers => _peers;
+    /// <summary>The program's frame transport, if it has one.</summary>
+    public FrameNetwork? Frames { get; private init; }
+
+    public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
 
     /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
@@ -39,6 +43,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     {
         var options = services.Options;
         var address = HostAndPort.Parse(identity.Self.PeerAddress);
+        var frames = FrameNetwork.Create(services, identity, storage.ClusterId);
 
         // Use the thread pool, because creating an actor system blocks.
         var system = await Task.Run(() => NodeSystem.Create(new()
@@ -48,7 +53,8 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             Runtime = options.Runtime,
             HasStorageThread = services.Builder.Processors.Count > 0,
             Limits = options.Limits,
-            Akka = options.Akka,
+            Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
+            Frames = frames,
             Loggers = services.Loggers,
         }), cancellationToken).ConfigureAwait(false);
         return new(services, system, new()
@@ -62,7 +68,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
             Time = services.Time,
-        });
+        }) { Frames = frames };
     }
 
     /// <summary>Starts accepting messages from the other members.</summary>
@@ -83,6 +89,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         Lifetime.End();
         await _system.Terminate().ConfigureAwait(false);
         while (_disks.TryTake(out var disk)) disk.Dispose();
+        if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>

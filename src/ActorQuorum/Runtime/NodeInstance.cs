@@ -93,6 +93,7 @@ internal sealed partial class NodeInstance
         try
         {
             environment = await NodeEnvironment.StartAsync(services, identity, storage, cancellationToken).ConfigureAwait(false);
+            if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var setup = CreateSetup(services, identity, storage, machine, environment.Peers, changed, repair);
             var actors = NodeActors.Start(environment.Actors, setup);
 

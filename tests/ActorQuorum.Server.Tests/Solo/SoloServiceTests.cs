@@ -1,4 +1,3 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Server.Solo.Wire;
 
 namespace ActorQuorum.Server.Tests.Solo;

@@ -1,8 +1,8 @@
-namespace ActorQuorum.Capabilities;
+namespace ActorQuorum;
 
 /// <summary>A node that can leave its cluster or delete its data while it runs (docs/reference/command-line.md, "Running nodes").</summary>
 /// <remarks>Both operations restart the node in-process. Clients, role subscriptions and scripts survive the restart.</remarks>
-internal interface ISoloNode
+public interface ISoloNode
 {
     /// <inheritdoc cref="QuorumNode.SoloAsync"/>
     Task SoloAsync(CancellationToken cancellationToken = default);

@@ -1,11 +1,11 @@
-namespace ActorQuorum.Capabilities;
+namespace ActorQuorum;
 
 /// <summary>A node that can change the members of its cluster (docs/reference/membership.md).</summary>
 /// <remarks>
 /// A follower forwards each change to the leader, which makes one change at a time. Each method returns all members after the change was
 /// committed, or fails with a <see cref="QuorumException"/>.
 /// </remarks>
-internal interface IMembershipNode
+public interface IMembershipNode
 {
     /// <inheritdoc cref="QuorumNode.AttachAsync"/>
     Task<IReadOnlyList<MemberInfo>> AttachAsync(

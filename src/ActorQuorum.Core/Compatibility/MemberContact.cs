@@ -1,0 +1,20 @@
+using System.Text;
+
+namespace ActorQuorum;
+
+public partial record MemberContact
+{
+    [Obsolete("Use PeerAddress.", DiagnosticId = Obsoletion.Id)]
+    public string Peer { get => PeerAddress; init => PeerAddress = value; }
+
+    [Obsolete("Use ClientAddress.", DiagnosticId = Obsoletion.Id)]
+    public string Client { get => ClientAddress; init => ClientAddress = value; }
+
+    /// <summary>Omits the obsolete properties from <see cref="ToString"/>.</summary>
+    protected virtual bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append("Name = ").Append(Name).Append(", PeerAddress = ").Append(PeerAddress);
+        builder.Append(", ClientAddress = ").Append(ClientAddress);
+        return true;
+    }
+}

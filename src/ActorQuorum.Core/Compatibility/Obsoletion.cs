@@ -1,0 +1,7 @@
+namespace ActorQuorum;
+
+internal static class Obsoletion
+{
+    /// <summary>The id of the warning for all obsolete API. <c>Compatibility.targets</c> keeps it from becoming an error.</summary>
+    public const string Id = "AQ0100";
+}

@@ -1,0 +1,13 @@
+using ActorQuorum.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server;
+
+public sealed partial class EtcdServer
+{
+    [Obsolete("Use the overload that takes NodeOptions.", DiagnosticId = Obsoletion.Id)]
+    public static Task<EtcdServer> StartAsync(
+        IQuorumNode node, string clientAddress, LimitOptions limits, MetricsOptions metrics, ILoggerFactory loggers,
+        CancellationToken cancellationToken) =>
+        StartAsync(node, clientAddress, limits, metrics, new ServerOptions(), loggers, TimeProvider.System, cancellationToken);
+}

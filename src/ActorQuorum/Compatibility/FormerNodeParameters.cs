@@ -1,0 +1,13 @@
+namespace ActorQuorum;
+
+/// <summary>Serves calls that pass <c>patience</c> by name. The compiler prefers the node's own methods for all other calls.</summary>
+public static class FormerNodeParameters
+{
+    [Obsolete("Rename the argument patience to timeout.", DiagnosticId = Obsoletion.Id)]
+    public static Task<bool> HandOverAsync(this QuorumNode node, TimeSpan patience) => node.HandOverAsync(timeout: patience);
+
+    [Obsolete("Rename the argument patience to timeout.", DiagnosticId = Obsoletion.Id)]
+    public static Task<IReadOnlyList<MemberInfo>> AttachAsync(
+        this IMembershipNode node, IReadOnlyCollection<MemberContact> newcomers, TimeSpan? patience,
+        CancellationToken cancellationToken = default) => node.AttachAsync(newcomers, timeout: patience, cancellationToken);
+}

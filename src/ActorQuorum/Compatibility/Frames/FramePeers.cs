@@ -1,0 +1,28 @@
+using ActorQuorum.Capabilities;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Compatibility.Frames;
+
+/// <summary>Forwards to the node's peers, and also reports changes of the members to the frame transport.</summary>
+internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
+{
+    public bool Send(RaftMessage message) => peers.Send(message);
+
+    public bool Send(MemberId to, PeerMessage message) => peers.Send(to, message);
+
+    public void Connect(MemberId member, PeerAddress address)
+    {
+        network.AddMember(member, address.Address);
+        peers.Connect(member, address);
+    }
+
+    public void Disconnect(MemberId member)
+    {
+        peers.Disconnect(member);
+        network.RemoveMember(member);
+    }
+
+    public PeerConnection GetConnectionStatus(MemberId member) => peers.GetConnectionStatus(member);
+}
