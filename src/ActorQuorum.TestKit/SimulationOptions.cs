@@ -3,16 +3,19 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit;
 
-internal sealed record SimulationOptions
+/// <summary>The settings of a <see cref="SimulationRun"/>.</summary>
+public sealed record SimulationOptions
 {
     /// <summary>Determines all random choices.</summary>
     public required ulong Seed { get; init; }
 
+    /// <summary>The number of founding members.</summary>
     public int Nodes { get; init; } = 5;
 
     /// <summary>How long faults occur, in virtual time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>The faults that the seed chooses from.</summary>
     public ImmutableArray<FaultKind> Faults { get; init; } = Nemesis.All;
 
     /// <summary>The number of operations started per virtual second, across all clients.</summary>

@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit;
 /// every step (safety). Then the faults stop, and within a time limit a leader must be elected, every request must complete and
 /// all nodes must converge (liveness). Finally, the clients' history must be linearizable.
 /// </summary>
-internal sealed class SimulationRun
+public sealed class SimulationRun
 {
     private const int MinClients = 5;
     private const int LeaseHolders = 5;
@@ -79,6 +79,7 @@ internal sealed class SimulationRun
     /// <summary>The cluster, for inspection after a failure.</summary>
     public SimulatedCluster Cluster { get; }
 
+    /// <summary>The clients' operations.</summary>
     public IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> History => _history;
 
     /// <summary>The faults that this seed has not disabled. Empty before the run.</summary>

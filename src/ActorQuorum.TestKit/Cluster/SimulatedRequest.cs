@@ -28,7 +28,8 @@ public sealed class SimulatedRequest
     /// <summary>Whether the request has completed with a response or an error. It fails if the node stops first.</summary>
     public bool IsEnded => _result is not null || Error is not null;
 
-    internal CommandResult? Result => _result;
+    /// <summary>The result, or null if the request is pending or has failed.</summary>
+    public CommandResult? Result => _result;
 
     /// <summary>The error, or null.</summary>
     public QuorumError? Error { get; private set; }

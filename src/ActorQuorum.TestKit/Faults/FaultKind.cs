@@ -1,6 +1,7 @@
 namespace ActorQuorum.TestKit.Faults;
 
-internal enum FaultKind
+/// <summary>The faults that a <see cref="Nemesis"/> injects.</summary>
+public enum FaultKind
 {
     /// <summary>A process dies. Its written data stays in the operating system's cache.</summary>
     Crash,
@@ -45,6 +46,10 @@ internal enum FaultKind
 
     /// <summary>Durable bytes of a stopped node are corrupted. The node must refuse to start, and its disk is then replaced.</summary>
     DamageLog,
+
+    /// <summary>The former name of <see cref="DamageLog"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
+    [Obsolete("Use DamageLog.", DiagnosticId = Obsoletion.Id)]
+    Rot = DamageLog,
 
     /// <summary>A process is starved of CPU time, so that each actor turn is delayed by up to 80 ms.</summary>
     Starvation,

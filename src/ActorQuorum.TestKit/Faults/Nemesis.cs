@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// Injects random faults, reproducibly from a seed. Each seed disables some faults and weights the rest differently (swarm
 /// testing: Groce et al., 2012), because one kind of fault can mask the bugs that another would expose.
 /// </summary>
-internal sealed class Nemesis
+public sealed partial class Nemesis
 {
     private const int WeightDoublings = 4;
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1.5);
@@ -43,8 +43,10 @@ internal sealed class Nemesis
         After(CheckPeriod, CheckForNewLeader);
     }
 
-    public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>()];
+    /// <summary>All kinds of faults.</summary>
+    public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>().Distinct()];
 
+    /// <summary>The faults that this seed has enabled.</summary>
     public ImmutableArray<FaultKind> Faults => [.. _weighted.Select(fault => fault.Kind)];
 
     /// <summary>Returns the relative frequency of a fault with this seed: 1, 2, 4 or 8, or 0 if the fault is disabled.</summary>

@@ -1,15 +1,18 @@
 namespace ActorQuorum.TestKit.Invariants;
 
 /// <summary>Counts the events in a run, so that tests can verify that cases such as log truncation were actually exercised.</summary>
-internal sealed record CoverageCounts
+public record CoverageCounts
 {
     /// <summary>How often a node became leader.</summary>
     public long Elections { get; set; }
 
+    /// <summary>Elections that were won during joint consensus.</summary>
     public long JointElections { get; set; }
 
+    /// <summary>How often a leader stepped down.</summary>
     public long StepDowns { get; set; }
 
+    /// <summary>How often a log lost conflicting entries.</summary>
     public long Truncations { get; set; }
 
     /// <summary>The number of committed entries, summed over all nodes.</summary>
@@ -18,12 +21,16 @@ internal sealed record CoverageCounts
     /// <summary>The number of times that a node crashed with unflushed entries.</summary>
     public long CrashesMidWrite { get; set; }
 
+    /// <summary>Faults that were injected.</summary>
     public long Faults { get; set; }
 
+    /// <summary>Partitions that ended.</summary>
     public long PartitionsHealed { get; set; }
 
+    /// <summary>Graceful shutdowns.</summary>
     public long CleanStops { get; set; }
 
+    /// <summary>Disks that were erased.</summary>
     public long Wipes { get; set; }
 
     /// <summary>The number of times that a node refused to start because its data was corrupted.</summary>
@@ -32,20 +39,25 @@ internal sealed record CoverageCounts
     /// <summary>The number of times that a node detected damage to its state and replaced the state.</summary>
     public long Repairs { get; set; }
 
+    /// <summary>Bits that were flipped in a node's memory.</summary>
     public long FlippedBits { get; set; }
 
+    /// <summary>Snapshots that were taken.</summary>
     public long Snapshots { get; set; }
 
+    /// <summary>Snapshots that were received and installed.</summary>
     public long Installs { get; set; }
 
     /// <summary>The number of connections lost while a snapshot was being sent.</summary>
     public long SnapshotsCut { get; set; }
 
+    /// <summary>Snapshot chunks that were damaged in transit.</summary>
     public long ChunksDamaged { get; set; }
 
     /// <summary>The number of snapshot chunks that the sender misread. Only the hash of the whole snapshot detects them.</summary>
     public long ChunksMisread { get; set; }
 
+    /// <summary>How often a node became a single-node cluster.</summary>
     public long Solos { get; set; }
 
     /// <summary>The number of client operations answered by solo nodes.</summary>
@@ -63,6 +75,7 @@ internal sealed record CoverageCounts
     /// <summary>The number of nodes that joined with an empty disk.</summary>
     public long Joins { get; set; }
 
+    /// <summary>Client operations that got an answer.</summary>
     public long Answered { get; set; }
 
     /// <summary>The number of client operations answered by nodes that joined later.</summary>
@@ -71,21 +84,28 @@ internal sealed record CoverageCounts
     /// <summary>The number of client operations with an unknown outcome.</summary>
     public long Unknown { get; set; }
 
+    /// <summary>Leases that were granted.</summary>
     public long LeasesGranted { get; set; }
 
+    /// <summary>Lease renewals.</summary>
     public long KeepAlives { get; set; }
 
+    /// <summary>Leases that were not renewed in time.</summary>
     public long LeasesExpired { get; set; }
 
+    /// <summary>How often a client acquired a lock.</summary>
     public long LocksTaken { get; set; }
 
+    /// <summary>Watches that were started.</summary>
     public long Watches { get; set; }
 
+    /// <summary>Changes that watches received.</summary>
     public long Watched { get; set; }
 
     /// <summary>The number of watches that were cancelled by a compaction.</summary>
     public long WatchesCompacted { get; set; }
 
+    /// <summary>Adds the counts of another run.</summary>
     public void Add(CoverageCounts other)
     {
         ArgumentNullException.ThrowIfNull(other);

@@ -4,18 +4,21 @@ namespace ActorQuorum.TestKit.Voting;
 /// Counts the events in a run of the constant election, so that tests can verify that cases such as failover were actually
 /// exercised.
 /// </summary>
-internal sealed record VotingCoverage
+public record VotingCoverage
 {
     /// <summary>How often a node began to act as master.</summary>
     public long Masterships { get; set; }
 
+    /// <summary>How often a master stopped acting.</summary>
     public long StepDowns { get; set; }
 
     /// <summary>How often a master stepped down because it had not heard from a majority in time.</summary>
     public long LeasesLost { get; set; }
 
+    /// <summary>The number of formations that were founded.</summary>
     public long Formations { get; set; }
 
+    /// <summary>How often a node moved to another formation.</summary>
     public long FormationSwitches { get; set; }
 
     /// <summary>How often a node waited for a majority.</summary>
@@ -33,10 +36,13 @@ internal sealed record VotingCoverage
     /// <summary>The number of nodes that stopped because their name was taken.</summary>
     public long NamesRefused { get; set; }
 
+    /// <summary>The number of faults that were injected.</summary>
     public long Faults { get; set; }
 
+    /// <summary>The number of messages that were sent.</summary>
     public long Messages { get; set; }
 
+    /// <summary>Adds the counts of another run.</summary>
     public void Add(VotingCoverage other)
     {
         ArgumentNullException.ThrowIfNull(other);

@@ -1,7 +1,7 @@
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>The faults that the simulator can cause in a constant election.</summary>
-internal enum VotingFaultKind
+public enum VotingFaultKind
 {
     /// <summary>A process crashes and is restarted later.</summary>
     Crash,
@@ -24,6 +24,7 @@ internal enum VotingFaultKind
     /// <summary>All messages to and from a node are dropped, but its connections stay open.</summary>
     BlackHole,
 
+    /// <summary>Some broadcasts are lost.</summary>
     LostDatagrams,
 
     /// <summary>Messages are delayed by up to 300 ms.</summary>
@@ -35,6 +36,7 @@ internal enum VotingFaultKind
     /// <summary>A clock is up to 15 % too fast or too slow.</summary>
     ClockDrift,
 
+    /// <summary>A disk writes slowly.</summary>
     SlowDisk,
 
     /// <summary>A node's actors are starved of CPU time.</summary>

@@ -1,5 +1,5 @@
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>The result of a run. <c>SettleTime</c> is the time from the end of the faults until all nodes agreed.</summary>
-internal sealed record VotingSimulationReport(
+public sealed partial record VotingSimulationReport(
     ulong Seed, ulong TraceHash, TimeSpan VirtualTime, TimeSpan SettleTime, long Steps, VotingCoverage Coverage);

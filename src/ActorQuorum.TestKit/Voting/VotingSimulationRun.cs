@@ -7,13 +7,14 @@ namespace ActorQuorum.TestKit.Voting;
 /// A run of the constant election. First, faults are injected and all invariants are checked at every step (safety). Then the
 /// faults stop, and all nodes must follow one master within a time limit (liveness).
 /// </summary>
-internal sealed class VotingSimulationRun
+public sealed class VotingSimulationRun
 {
     private const double SettleSeconds = 40;
     private static readonly TimeSpan s_restartInterval = TimeSpan.FromMilliseconds(500);
     private readonly VotingSimulationOptions _options;
     private readonly SplitMix64 _random;
 
+    /// <summary>Creates the nodes without running them.</summary>
     public VotingSimulationRun(VotingSimulationOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -23,11 +24,13 @@ internal sealed class VotingSimulationRun
         Cluster.Simulation.Trace.Writer = options.Trace;
     }
 
+    /// <summary>The most recent events, as text.</summary>
     public IReadOnlyCollection<string> LastEvents => Cluster.Simulation.Trace.Latest;
 
     /// <summary>The nodes, for inspection after a failure.</summary>
     internal VotingCluster Cluster { get; }
 
+    /// <summary>Returns the state of each node, as text.</summary>
     public string Describe() => Cluster.Describe();
 
     /// <summary>Runs the whole simulation.</summary>

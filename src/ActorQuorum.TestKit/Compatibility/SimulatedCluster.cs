@@ -1,0 +1,12 @@
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster;
+
+public sealed partial class SimulatedCluster
+{
+    [Obsolete("Use SimulationReport.Coverage.", DiagnosticId = Obsoletion.Id)]
+    public ReachedCounts Reached => new(Coverage);
+
+    [Obsolete("Use MakeSolo.", DiagnosticId = Obsoletion.Id)]
+    public SimulatedNode GoAlone(SimulatedNode node) => MakeSolo(node);
+}

@@ -1,0 +1,10 @@
+namespace ActorQuorum.TestKit.Cluster;
+
+public sealed partial class SimulatedNode
+{
+    [Obsolete("Use CanVote.", DiagnosticId = Obsoletion.Id)]
+    public bool IsProven => CanVote;
+
+    [Obsolete("Use MaxTurnDelay.", DiagnosticId = Obsoletion.Id)]
+    public TimeSpan MostTurnDelay { get => MaxTurnDelay; set => MaxTurnDelay = value; }
+}

@@ -1,0 +1,12 @@
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit;
+
+public sealed partial record SimulationReport
+{
+    [Obsolete("Use VirtualTime.", DiagnosticId = Obsoletion.Id)]
+    public TimeSpan Virtual => VirtualTime;
+
+    [Obsolete("Use Coverage.", DiagnosticId = Obsoletion.Id)]
+    public ReachedCounts Reached => new(Coverage);
+}
