@@ -59,6 +59,9 @@ public sealed partial class Nemesis
         _actions.EndAll();
     }
 
+    /// <summary>Kills a node and starts it again after a while, unless a fault has already taken it down.</summary>
+    internal void Restart(SimulatedNode node, TimeSpan downtime) => _actions.TakeDown(node, CrashMode.ProcessOnly, downtime);
+
     private void StartFault()
     {
         if (_isStopped || _weighted.IsEmpty) return;

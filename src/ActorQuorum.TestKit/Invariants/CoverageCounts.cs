@@ -75,6 +75,15 @@ public record CoverageCounts
     /// <summary>The number of nodes that joined with an empty disk.</summary>
     public long Joins { get; set; }
 
+    /// <summary>The number of times that a newer or an older release was installed on a node.</summary>
+    internal long Installations { get; set; }
+
+    /// <summary>The number of times that a node stopped, or did not start, because its release was too old.</summary>
+    internal long TooOld { get; set; }
+
+    /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
+    internal long UpgradesNeeded { get; set; }
+
     /// <summary>Client operations that got an answer.</summary>
     public long Answered { get; set; }
 
@@ -133,6 +142,9 @@ public record CoverageCounts
         Changes += other.Changes;
         JointChanges += other.JointChanges;
         Joins += other.Joins;
+        Installations += other.Installations;
+        TooOld += other.TooOld;
+        UpgradesNeeded += other.UpgradesNeeded;
         Answered += other.Answered;
         AnsweredByNewcomers += other.AnsweredByNewcomers;
         Unknown += other.Unknown;

@@ -31,7 +31,12 @@ internal sealed class DataDirectoryException : Storage.DataDirectoryException
 internal sealed class NewerFormatException : Storage.NewerFormatException
 {
     public NewerFormatException(string file, long offset, string problem)
-        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
+        : this($"{file} at offset {offset}", problem)
+    {
+    }
+
+    public NewerFormatException(string place, string problem)
+        : base($"{place} was written by a newer version of ActorQuorum: {problem}. "
             + "Start the node with that version. Nothing was changed.")
     {
     }

@@ -63,6 +63,14 @@ public sealed class FrameTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_feature_level_rises()
+    {
+        var leader = await StartClusterAsync(new UnreliableNetwork());
+
+        await Eventually.ShouldBeAsync(() => leader.Status.FeatureLevel > 1, "the leader knows the level of each member");
+    }
+
+    [Fact]
     public async Task Truncated_and_misdirected_frames_are_dropped()
     {
         var network = new UnreliableNetwork();

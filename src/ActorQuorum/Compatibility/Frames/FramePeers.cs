@@ -25,4 +25,6 @@ internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => peers.GetConnectionStatus(member);
+
+    public int? GetSupportedLevel(MemberId member) => peers.GetSupportedLevel(member);
 }

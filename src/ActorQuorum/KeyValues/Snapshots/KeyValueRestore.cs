@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;
@@ -9,28 +10,39 @@ namespace ActorQuorum.KeyValues.Snapshots;
 /// <summary>Restores a store from a snapshot that <see cref="KeyValueCapture"/> wrote, and checks that the data is consistent.</summary>
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
+    /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
+    public const byte NewestFormat = KeyValueCapture.Format;
+
+    /// <summary>The first format with leases, users and alarms.</summary>
+    private const byte FormatWithLeases = 2;
+
     private readonly List<KeyVersion> _versions = [];
     private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
+    private bool _hasLeases;
+    private int _level;
     private long _revision;
     private long _compacted;
 
-    public readonly record struct Head(long Revision, long Compacted, long Live);
+    public readonly record struct Head(byte Format, int Level, long Revision, long Compacted, long Live);
 
-    public static Head ReadHead(ISnapshotSource source)
+    public static Head ReadHead(ISnapshotSource source, int supportedLevel = FeatureLevel.Current)
     {
         Span<byte> format = stackalloc byte[1];
         source.Read(format);
-        if (format[0] != KeyValueCapture.Format)
+        if (format[0] == 0) throw source.Damaged("the state has format 0, which does not exist");
+        if (format[0] > NewestFormat)
         {
-            throw source.Damaged(
-                $"the state has format {format[0]}, but this release only reads format {KeyValueCapture.Format}; "
-                + "a newer version may have written it");
+            throw source.Newer($"the state has format {format[0]}, but this release only reads formats 1 to {NewestFormat}");
         }
 
-        var head = new Head(source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
+        var level = format[0] > KeyValueCapture.FormatWithoutLevel ? source.ReadNumber() : FeatureLevel.Initial;
+        if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
+        if (level > supportedLevel)
+            throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
+        var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
             ? head
             : throw source.Damaged($"revision {head.Revision}, compacted {head.Compacted} and {head.Live} keys are inconsistent");
@@ -38,8 +50,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 
     public void Read(ISnapshotSource source)
     {
-        var head = ReadHead(source);
-        (_revision, _compacted) = (head.Revision, head.Compacted);
+        var head = ReadHead(source, store.Commands.SupportedLevel);
+        (_level, _revision, _compacted, _hasLeases) = (head.Level, head.Revision, head.Compacted, head.Format >= FormatWithLeases);
         var builder = new KeyIndexBuilder();
         byte[]? previous = null;
         while (source.ReadNumber() is > 0 and var lengthPlusOne)
@@ -62,15 +74,20 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             throw source.Damaged($"{builder.Live} keys are live, but the header says {head.Live}");
         }
 
-        var leases = ReadLeases(source);
-        _auth = AuthState.ReadFrom(source);
-        _alarms = AlarmSet.ReadFrom(source);
+        var leases = _hasLeases ? ReadLeases(source) : LeaseTable.Restored([]);
+        if (_hasLeases)
+        {
+            _auth = AuthState.ReadFrom(source);
+            _alarms = AlarmSet.ReadFrom(source);
+        }
+
         var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted);
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
 
     public void Install() => store.ReplaceState(
-        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."), _revision, _compacted, _auth, _alarms);
+        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
+        _revision, _compacted, _auth, _alarms, _level);
 
     private LeaseTable ReadLeases(ISnapshotSource source)
     {
@@ -116,9 +133,9 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         return newest ?? throw source.Damaged("a key has no version");
     }
 
-    private static KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
+    private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
-        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), source.ReadId());
+        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), _hasLeases ? source.ReadId() : 0);
         var value = source.ReadBytes(source.ReadNumber(), "a value");
         var isTombstone = version == 0;
         if (isTombstone ? createRevision != 0 || lease != 0 || value.Length > 0 : createRevision == 0 || createRevision > revision)
