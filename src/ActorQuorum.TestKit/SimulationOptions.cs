@@ -3,16 +3,19 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit;
 
-internal sealed record SimulationOptions
+/// <summary>The settings of a <see cref="SimulationRun"/>.</summary>
+public sealed record SimulationOptions
 {
     /// <summary>Determines all random choices.</summary>
     public required ulong Seed { get; init; }
 
+    /// <summary>The number of founding members.</summary>
     public int Nodes { get; init; } = 5;
 
     /// <summary>How long faults occur, in virtual time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>The faults that the seed chooses from.</summary>
     public ImmutableArray<FaultKind> Faults { get; init; } = Nemesis.All;
 
     /// <summary>The number of operations started per virtual second, across all clients.</summary>
@@ -39,7 +42,7 @@ internal sealed record SimulationOptions
     public bool Changes { get; init; }
 
     /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
-    public bool Upgrades { get; init; }
+    internal bool Upgrades { get; init; }
 
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
