@@ -137,6 +137,8 @@ internal static class DumpOutput
         {
             json.WriteString("name", peer.Name);
             json.WriteBoolean("connected", peer.Connected);
+            json.WriteNumber("queued_messages", peer.QueuedMessages);
+            json.WriteNumber("queued_bytes", peer.QueuedBytes);
         });
         json.WritePropertyName("queues");
         json.WriteObjects(dump.Queues, queue =>

@@ -48,6 +48,8 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             Id = peer.Id.Value,
             Name = GetName(peer.Id, status),
             Connected = peer.IsConnected,
+            QueuedMessages = peer.Queue.Messages,
+            QueuedBytes = peer.Queue.Bytes,
         }));
         response.Queues.AddRange(
             inspection.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));

@@ -17,7 +17,8 @@ internal sealed class ServerInstruments : IDisposable
     public const string Json = "json";
 
     private const string UnknownMethod = "unknown";
-    private static readonly string[] s_codes = [.. Enumerable.Range(0, 17).Select(code => ((StatusCode)code).ToString())];
+    private static readonly string[] s_codes =
+        [OldLabelValues.Success, .. Enumerable.Range(1, 16).Select(code => ((StatusCode)code).ToString())];
 
     private readonly Meter _meter;
     private readonly Counter<long> _requests;

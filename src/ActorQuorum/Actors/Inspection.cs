@@ -51,7 +51,11 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
                     follower.Id, follower.MatchIndex, follower.NextIndex, follower.IsProbing, follower.CanVote, follower.InFlightCount,
                     now - follower.LastHeard)),
             ],
-            Peers = [.. status.Members.Where(member => member.Id != core.Self).Select(member => peers.GetConnectionStatus(member.Id))],
+            Peers =
+            [
+                .. status.Members.Where(member => member.Id != core.Self)
+                    .Select(member => peers.GetConnectionStatus(member.Id) with { Queue = peers.MeasureQueue(member.Id) }),
+            ],
         };
         context.Storage.Tell(new InspectStorage(this));
     }

@@ -35,7 +35,14 @@ internal sealed record FollowerProgress(
     MemberId Id, long MatchIndex, long NextIndex, bool IsProbing, bool CanVote, int InFlight, TimeSpan SinceHeard);
 
 /// <summary>The outgoing connection to another member.</summary>
-internal sealed record PeerConnection(MemberId Id, bool IsConnected);
+internal sealed record PeerConnection(MemberId Id, bool IsConnected)
+{
+    /// <summary>Only an inspection measures the queue.</summary>
+    public PeerQueue Queue { get; init; }
+}
+
+/// <summary>The messages that wait to be written to a member's socket, including those of a write that has not completed.</summary>
+internal readonly record struct PeerQueue(int Messages, long Bytes);
 
 /// <summary>The length of a queue. The limit is null if the queue has no limit of its own.</summary>
 internal sealed record QueueLength(string Name, long Length, long? Limit);

@@ -113,13 +113,18 @@ internal sealed class NodeInstruments : IDisposable
         Gauges(
             "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
             () => MeasurePeers(tally, peer => _actors().GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+        Gauges(
+            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member.",
+            () => MeasurePeers(tally, peer => _actors().MeasureQueue(peer.Id).Messages));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
 
     private static long Lag(CoreStatus core) => Math.Max(0, core.CommitIndex - core.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Select(
-        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", error.ToString())));
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
+        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+
+    private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
 
     private static IEnumerable<Measurement<long>> MeasureMailboxes(NodeActors actors) => actors.Mailboxes.Select(
         mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));

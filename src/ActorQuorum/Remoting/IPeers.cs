@@ -22,6 +22,9 @@ internal interface IPeers
     void Disconnect(MemberId member);
 
     PeerConnection GetConnectionStatus(MemberId member);
+
+    /// <summary>The default is for peers without sockets, which have no queue.</summary>
+    PeerQueue MeasureQueue(MemberId member) => default;
 }
 
 /// <summary>A message from a member that passed every check on receipt.</summary>

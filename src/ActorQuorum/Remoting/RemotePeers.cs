@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Remote;
 using Microsoft.Extensions.Logging;
@@ -95,6 +96,9 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
+
+    public PeerQueue MeasureQueue(MemberId member) =>
+        _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).Measure(peer.Address) : default;
 
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)

@@ -105,6 +105,27 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
+    public async Task The_send_queue_shows_the_messages_that_a_peer_has_not_read()
+    {
+        const int MessageBytes = 100_000;
+        await using var systems = new NodeSystems();
+        var one = systems.Create($"{TestPeerMessage.Settings}akka.remote.socket.stall-timeout = 60s");
+        var stuck = systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue });
+        using var gate = new Gate();
+        Start(stuck, "receiver", (_, _) => gate.Wait());
+        var receiver = ResolveRemote(one, stuck, "receiver");
+        var (queues, peer) = (SendQueues.Get(one), GetAddress(stuck));
+
+        for (var i = 0; i < 400; i++) receiver.Tell(new TestPeerMessage(new byte[MessageBytes]));
+
+        await Eventually.ShouldBeAsync(
+            () => queues.Measure(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
+        queues.Measure(peer.WithPort(1)).ShouldBe(default);
+        gate.Open();
+        await Eventually.ShouldBeAsync(() => queues.Measure(peer) == default, "the queue is empty");
+    }
+
+    [Fact]
     public async Task An_oversized_frame_closes_only_its_own_connection()
     {
         await using var systems = new NodeSystems();

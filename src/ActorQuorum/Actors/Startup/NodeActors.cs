@@ -62,6 +62,8 @@ internal sealed class NodeActors
 
     public PeerConnection GetConnectionStatus(MemberId peer) => _peers.GetConnectionStatus(peer);
 
+    public PeerQueue MeasureQueue(MemberId peer) => _peers.MeasureQueue(peer);
+
     public static NodeActors Start(ActorEnvironment environment, NodeSetup setup)
     {
         var context = new NodeContext(environment, setup.MeasureDisk) { WatchesHeartbeats = !setup.Machine.Processors.IsEmpty };

@@ -14,6 +14,8 @@ internal sealed class SendBuffer
 
     public int Count { get; private set; }
 
+    public int Frames { get; private set; }
+
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Count);
 
     public void Append(ByteString payload)
@@ -23,18 +25,19 @@ internal sealed class SendBuffer
         BinaryPrimitives.WriteUInt32LittleEndian(_bytes.AsSpan(Count), (uint)payload.Length);
         payload.Span.CopyTo(_bytes.AsSpan(Count + FrameBuffer.PrefixBytes));
         Count += frameBytes;
+        Frames++;
     }
 
     /// <summary>Removes the bytes, and returns the memory to the pool if the buffer is large.</summary>
     public void Clear()
     {
-        Count = 0;
+        (Count, Frames) = (0, 0);
         if (_bytes.Length > MaxRetainedBytes) Release();
     }
 
     public void Release()
     {
-        Count = 0;
+        (Count, Frames) = (0, 0);
         if (_bytes.Length > 0) ArrayPool<byte>.Shared.Return(_bytes);
         _bytes = [];
     }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Capabilities;
 using ActorQuorum.Hosting;
 using Akka.Actor;
 using Akka.Remote.Transport;
@@ -47,6 +48,14 @@ internal sealed class SocketAssociation : AssociationHandle
     }
 
     public Task Closed => _closed.Task;
+
+    public PeerQueue Queue
+    {
+        get
+        {
+            lock (_gate) return new(_waiting.Frames + _sending.Frames, (long)_waiting.Count + _sending.Count);
+        }
+    }
 
     /// <summary>Starts reading as soon as Akka has registered a reader.</summary>
     public void Start() => _ = ReadAsync();

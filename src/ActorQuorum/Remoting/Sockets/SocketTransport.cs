@@ -39,6 +39,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         _identity = TlsIdentity.Load(config.GetConfig("tls"), OnReload);
         _pending = new PendingConnections(Options.MaxPendingConnections);
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
+        SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
 
     public SocketTransportOptions Options { get; }

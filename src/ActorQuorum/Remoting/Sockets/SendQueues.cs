@@ -1,0 +1,25 @@
+using ActorQuorum.Capabilities;
+using Akka.Actor;
+
+namespace ActorQuorum.Remoting.Sockets;
+
+/// <summary>Measures the send queues of an actor system's sockets. Akka.Remote gives no access to its transports.</summary>
+internal sealed class SendQueues : IExtension
+{
+    private volatile IEnumerable<SocketAssociation> _open = [];
+
+    public static SendQueues Get(ActorSystem system) => system.WithExtension<SendQueues, Provider>();
+
+    /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
+    public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
+
+    public PeerQueue Measure(Address peer) => _open
+        .Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port)
+        .Select(association => association.Queue)
+        .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
+
+    private sealed class Provider : ExtensionIdProvider<SendQueues>
+    {
+        public override SendQueues CreateExtension(ExtendedActorSystem system) => new();
+    }
+}
