@@ -12,6 +12,7 @@ public sealed class SoloServiceTests
 
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo", "solo")]
+    [InlineData("/actorquorum.v1.Solo/GoAlone", "solo")]
     [InlineData("/actorquorum.v1.Solo/Reset", "reset")]
     public async Task The_response_contains_the_new_cluster_id(string path, string operation)
     {
