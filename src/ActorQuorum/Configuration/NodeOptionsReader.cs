@@ -97,14 +97,17 @@ public static class NodeOptionsReader
     {
         const string Root = ReferenceConfiguration.RootKey;
 
-        // Other root keys are ignored, so a typo would silently drop a setting.
+        // Other root keys are ignored, so a typo would silently drop a setting. A variable may have a similar name, though.
         foreach (var (key, values) in file.Fields)
-            if (key != Root && Spelling.Nearest(key, [Root]) is not null)
+            if (key != Root && Spelling.Nearest(key, [Root]) is not null && (!file.Fields.ContainsKey(Root) || values.Any(HasSettings)))
                 throw values[0].KeyOrigin.Error($"unknown key '{key}'; did you mean '{Root}'?");
         return file.Fields.TryGetValue(Root, out var assignments)
             ? assignments[^1].KeyOrigin
             : throw new Origin(path, 1).Error($"the object '{Root}' is missing: write the node's settings as {RootSyntax}.");
     }
+
+    private static bool HasSettings(Assignment assignment) =>
+        assignment.Value is ObjectNode inner && inner.Fields.Keys.Any(ReferenceConfiguration.Values.Fields.ContainsKey);
 
     /// <summary>
     /// Reads another library's top-level section, with the same substitutions as the node's settings. Returns null if it is missing.

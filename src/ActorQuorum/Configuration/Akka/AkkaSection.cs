@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration.Compatibility;
 using ActorQuorum.Configuration.Hocon;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Hosting;
@@ -27,7 +28,7 @@ internal static class AkkaSection
         if (field.Value is not HoconObject section)
             throw field.KeyOrigin.Error($"{Key} must be an object, {Key} {{ … }}, but is {field.Value.Describe()}.");
         Check(Key, section);
-        return ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}");
+        return OldMutualTls.Translate(ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}"), section);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration.Compatibility;
 using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;
@@ -146,7 +147,8 @@ internal static class SettingsReader
         MaxRevisions = section.IsNull("max-revisions") ? null : section.Count("max-revisions", 1, int.MaxValue),
     };
 
-    public static NodeRuntime ReadRuntime(SettingsSection root) => root.Choice("runtime", Runtimes);
+    public static NodeRuntime ReadRuntime(SettingsSection root) =>
+        OldRuntimes.Find(root.Text("runtime")) ?? root.Choice("runtime", Runtimes);
 
     public static RoleOptions ReadRoles(SettingsSection section) => new()
     {
