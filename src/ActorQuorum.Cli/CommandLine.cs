@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Commands.Data;
 using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.Commands.Tools;
 using ActorQuorum.Cli.Commands.Users;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;
@@ -58,6 +59,8 @@ internal static class CommandLine
 
     public static async Task<int> RunAsync(string[] args)
     {
+        OldCommand.ApplyIfRunning();
+
         // Values can begin with @. By default, the parser would treat them as names of response files.
         var parsed = Build(args.FirstOrDefault())
             .Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
@@ -92,7 +95,7 @@ internal static class CommandLine
         }
     }
 
-    public static void WriteError(string message) => Console.Error.WriteLine("aq: " + OneLine(message));
+    public static void WriteError(string message) => Console.Error.WriteLine($"{ThisProgram.Name}: {OneLine(message)}");
 
     private static string OneLine(string message) =>
         string.Join(' ', message.Split(['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
@@ -106,6 +109,6 @@ internal static class CommandLine
             command?.Command is not (null or RootCommand);
             command = command.Parent as System.CommandLine.Parsing.CommandResult)
             words = $"{command.Command.Name} {words}";
-        return $"aq {words}";
+        return $"{ThisProgram.Name} {words}";
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Cli.Compatibility;
 
 namespace ActorQuorum.Cli;
 
@@ -11,7 +12,9 @@ internal static class ThisProgram
     private static readonly bool IsRunByDotnet =
         string.Equals(Path.GetFileNameWithoutExtension(Executable), "dotnet", StringComparison.OrdinalIgnoreCase);
 
-    private static readonly string Library = Path.Combine(AppContext.BaseDirectory, "aq.dll");
+    private static readonly string Library = Path.Combine(AppContext.BaseDirectory, OldCommand.IsRunning ? OldCommand.Library : "aq.dll");
+
+    public static string Name => OldCommand.IsRunning ? OldCommand.Name : "aq";
 
     public static ProcessStartInfo StartInfo(IEnumerable<string> arguments) =>
         new(Executable, IsRunByDotnet ? [Library, .. arguments] : arguments);

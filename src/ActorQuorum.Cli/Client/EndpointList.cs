@@ -1,4 +1,5 @@
 using System.CommandLine.Parsing;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Client;
@@ -21,7 +22,7 @@ internal static class EndpointList
     {
         foreach (var variable in Variables)
         {
-            if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
+            if (!OldCommand.Ignores(variable) && Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
                 return Parse(variable, text, error => throw new CommandFailedException(ExitCode.Usage, error));
         }
 

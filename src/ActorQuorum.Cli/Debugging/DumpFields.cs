@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Server.Debug.Wire;
 
@@ -44,7 +45,8 @@ internal static class DumpFields
         ("heard", string.Create(CultureInfo.InvariantCulture, $"{follower.SinceHeardMs} ms ago")),
     ];
 
-    private static string DescribeConnection(Peer peer) => peer.Connected ? "connected" : "not connected";
+    private static string DescribeConnection(Peer peer) =>
+        !peer.Connected ? "not connected" : OldCommand.IsRunning ? OldCommand.DescribeQueue(peer) : "connected";
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 

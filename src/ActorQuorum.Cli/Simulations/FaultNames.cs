@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Voting;
 
@@ -53,7 +54,7 @@ internal static class FaultNames
     }
 
     private static FaultKind ParseFault(string name) =>
-        ByName.TryGetValue(name, out var fault)
+        ByName.TryGetValue(OldOptions.RenameFault(name), out var fault)
             ? fault
             : throw new CommandFailedException(ExitCode.Usage, $"there is no fault '{name}'; use {All}, or all, or none.");
 

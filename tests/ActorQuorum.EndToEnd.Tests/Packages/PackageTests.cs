@@ -39,6 +39,10 @@ public sealed class PackageTests : IDisposable
         await DotnetAsync("tool", "install", "aq", "--add-source", feed, "--version", _version, "--tool-path", tools);
         var help = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "aq"), "--help"));
         help.Output.ShouldContain("aq cluster");
+
+        await DotnetAsync("tool", "install", "ActorQuorum.Cli", "--add-source", feed, "--version", _version, "--tool-path", tools);
+        var oldCommand = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "actorquorum"), "put"));
+        oldCommand.Errors.ShouldStartWith("actorquorum: ");
     }
 
     private static string In(string folder, string name) => Path.Combine(folder, name);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
@@ -92,7 +93,7 @@ internal static class SnapshotCommand
             "aq snapshot restore backup.snap -c config/n1.conf",
             "aq snapshot restore backup.snap -c config/n1.conf --data-dir data/n1-restored")
         {
-            file, directory,
+            file, directory, OldOptions.CreateYes(),
         };
         node.AddTo(command, needsConfirmation: false);
         command.SetAction(parsed =>

@@ -1,9 +1,10 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
-using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Configuration.Compatibility;
 using ActorQuorum.Roles;
 using ActorQuorum.Voting;
 using Serilog.Extensions.Logging;
@@ -30,7 +31,7 @@ internal static class RunCommand
         {
             Description = "How the node's actors are scheduled [default: runtime in the file].",
         };
-        runtime.AcceptOnlyFromAmong([.. SettingsReader.Runtimes.Keys]);
+        OldOptions.AcceptRuntimes(runtime);
         var join = new Option<string?>("--join")
         {
             Description = "Joins the cluster of the node at this address. Add the new node with `aq member add` first. "
@@ -65,8 +66,8 @@ internal static class RunCommand
         if (follow)
             ParentDeath.KillOnParentExit();
         var options = NodeOptionsReader.Load(config, name);
-        if (runtime is { } chosen)
-            options = options with { Runtime = SettingsReader.Runtimes[chosen] };
+        if (runtime is not null && OldRuntimes.Find(runtime) is { } chosen)
+            options = options with { Runtime = chosen };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
             throw new CommandFailedException(
                 ExitCode.Usage, "--join needs election.protocol = raft. In the constant election, nodes discover each other.");

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Compatibility;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
@@ -8,6 +9,7 @@ internal static class CompletionCommand
     {
         var shell = new Argument<string>("SHELL") { Description = "The shell." };
         shell.AcceptOnlyFromAmong(CompletionScript.Shells);
+        var name = OldOptions.CreateCommandName();
         var command = new DocumentedCommand(
             "completion",
             "Prints a script that adds completion for this command to a shell.",
@@ -16,11 +18,12 @@ internal static class CompletionCommand
             "aq completion pwsh | Out-String | Invoke-Expression         # PowerShell, in $PROFILE",
             "aq completion fish | source                                 # fish, in ~/.config/fish/config.fish")
         {
-            shell,
+            shell, name,
         };
         command.SetAction((parsed, _) =>
         {
-            Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.FormatCommandLine()));
+            Console.Out.Write(
+                CompletionScript.For(parsed.GetRequiredValue(shell), parsed.GetRequiredValue(name), ThisProgram.FormatCommandLine()));
             return Task.FromResult(ExitCode.Ok);
         });
         return command;

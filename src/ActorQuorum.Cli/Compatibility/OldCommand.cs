@@ -1,0 +1,30 @@
+using System.Globalization;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Metrics;
+using ActorQuorum.Server.Debug.Wire;
+
+namespace ActorQuorum.Cli.Compatibility;
+
+/// <summary>
+/// The command of the first release, <c>actorquorum</c>. Where that release and <c>aq</c> contradict each other, the name by which the
+/// program was started decides.
+/// </summary>
+internal static class OldCommand
+{
+    public const string Name = "actorquorum";
+
+    public const string Library = "actorquorum-cli.dll";
+
+    public static bool IsRunning { get; } = Path.GetFileName(Environment.GetCommandLineArgs()[0]) == Library;
+
+    public static void ApplyIfRunning()
+    {
+        if (IsRunning) AppContext.SetSwitch(OldLabelValues.Switch, true);
+    }
+
+    /// <summary>The first release did not read etcdctl's variables, which may point to another cluster.</summary>
+    public static bool Ignores(string variable) => IsRunning && variable.StartsWith("ETCDCTL_", StringComparison.Ordinal);
+
+    public static string DescribeQueue(Peer peer) =>
+        string.Create(CultureInfo.InvariantCulture, $"{peer.QueuedMessages} queued, {Show.Size(peer.QueuedBytes)}");
+}
