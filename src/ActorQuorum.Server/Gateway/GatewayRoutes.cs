@@ -68,6 +68,8 @@ internal static class GatewayRoutes
         ["actorquorum/overview"] = "/actorquorum.v1.Overview/Watch",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
+    public static IEnumerable<string> Paths => s_routes.Keys.SelectMany(path => (string[])[Prefix + path, LegacyPrefix + path]);
+
     public static string? Find(string path)
     {
         var prefix = path.StartsWith(Prefix, StringComparison.Ordinal) ? Prefix : LegacyPrefix;
