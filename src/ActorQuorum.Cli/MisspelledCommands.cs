@@ -11,7 +11,7 @@ internal static class MisspelledCommands
         var group = parsed.CommandResult.Command;
         string[] known = [.. group.Subcommands.Where(command => !command.Hidden).Select(command => command.Name)];
         if (known.Length == 0 || parsed.UnmatchedTokens is not [var word, ..]) return null;
-        var name = group is RootCommand ? "aq" : group.Name;
+        var name = group is RootCommand ? ThisProgram.Name : group.Name;
         return Spelling.Nearest(word, known) is { } nearest
             ? $"{name} has no command '{word}'. Did you mean '{nearest}'?"
             : $"{name} has no command '{word}'.";
