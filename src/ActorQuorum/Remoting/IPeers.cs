@@ -25,6 +25,9 @@ internal interface IPeers
 
     /// <summary>Returns the highest feature level that a connected member supports. Null if it has sent nothing yet.</summary>
     int? GetSupportedLevel(MemberId member) => null;
+
+    /// <summary>The default is for peers without sockets, which have no queue.</summary>
+    PeerQueue MeasureQueue(MemberId member) => default;
 }
 
 /// <summary>A message from a member that passed every check on receipt.</summary>
