@@ -87,6 +87,20 @@ public sealed class NewerFormatTests
     }
 
     [Fact]
+    public async Task A_log_with_a_higher_feature_level_is_refused()
+    {
+        using var example = new Example("0.2.0/log");
+        var path = VersionEdit.FeatureLevel.Apply(example.GetOptions("n1").DataDirectory, withChecksums: true);
+        var before = ReadFiles(example);
+        await using var nodes = new ExampleNodes(example);
+
+        var refusal = await Should.ThrowAsync<NewerFormatException>(() => nodes.StartAsync("n1"));
+
+        ShouldSayNewer(refusal.Message, path, VersionEdit.FeatureLevel);
+        ReadFiles(example).ShouldBe(before);
+    }
+
+    [Fact]
     public void A_newer_epoch_file_is_refused()
     {
         using var example = new Example("88709988/vote");

@@ -40,6 +40,10 @@ internal sealed record VersionEdit(string Pattern, string Problem, Func<byte[], 
         ["epoch"] = InText("epoch", "the epoch file has format 9"),
     };
 
+    /// <summary>Only logs with a level entry can be edited in this way.</summary>
+    public static VersionEdit FeatureLevel { get; } =
+        InRecord("raises the feature level to 99", record => record.Kind == RecordKind.LevelEntry, EntryKindOffset + 1);
+
     /// <summary>Changes the last matching file below the directory, and returns its path.</summary>
     public string Apply(string directory, bool withChecksums)
     {
