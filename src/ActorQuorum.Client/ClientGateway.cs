@@ -180,6 +180,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         { Message: "etcdserver: too many requests" } => QuorumError.Overloaded,
         { Message: "etcdserver: mvcc: database space exceeded" } => QuorumError.NoSpace,
         { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
+        { Message: "actorquorum: the request needs a higher feature level; upgrade all members" } => QuorumError.UpgradeNeeded,
         { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };

@@ -17,6 +17,9 @@ internal static class OldCommand
 
     public static bool IsRunning { get; } = Path.GetFileName(Environment.GetCommandLineArgs()[0]) == Library;
 
+    /// <summary>How many columns <c>status -o simple</c> prints. The first release ended with the size.</summary>
+    public static int StatusColumns => IsRunning ? 7 : int.MaxValue;
+
     public static void ApplyIfRunning()
     {
         if (IsRunning) AppContext.SetSwitch(OldLabelValues.Switch, true);

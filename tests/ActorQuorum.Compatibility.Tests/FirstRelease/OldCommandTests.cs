@@ -32,6 +32,11 @@ public sealed class OldCommandTests(RunningNodes nodes)
     }
 
     [Fact]
+    public async Task A_status_line_ends_with_the_size() =>
+        (await RunOldAsync("status", "-o", "simple", "--endpoints", nodes.Addresses[0])).Output
+            .ShouldMatch(@"^[^,]+, n1, [^,]+(, \d+){4}$");
+
+    [Fact]
     public async Task Errors_begin_with_the_old_name()
     {
         var result = await RunOldAsync("put", "key", "--prev-vk");

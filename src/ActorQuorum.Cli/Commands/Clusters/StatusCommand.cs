@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Features;
@@ -68,13 +69,15 @@ internal static class StatusCommand
             PrintTable(rows);
         else
             foreach (var row in rows)
-                Console.WriteLine(row.Status is { } status ? Line(row, status) : $"{row.Address}, , {row.Reason}, , , , , ,");
+                Console.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
     }
 
-    private static string Line(Row row, StatusResponse status) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{row.Address}, {row.Name}, {Role(status)}, {status.RaftTerm}, {status.RaftIndex}, {status.RaftAppliedIndex}, "
-        + $"{status.DbSize}, {Version(status)}, {status.DataDirectory}");
+    private static object?[] Columns(Row row) => row.Status is { } status
+        ? [
+            row.Address, row.Name, Role(status), status.RaftTerm, status.RaftIndex, status.RaftAppliedIndex, status.DbSize, Version(status),
+            status.DataDirectory,
+        ]
+        : [row.Address, "", row.Reason, "", "", "", "", "", ""];
 
     private static void PrintTable(Row[] rows)
     {

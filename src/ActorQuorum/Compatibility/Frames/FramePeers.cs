@@ -27,4 +27,6 @@ internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
     public PeerConnection GetConnectionStatus(MemberId member) => peers.GetConnectionStatus(member);
 
     public int? GetSupportedLevel(MemberId member) => peers.GetSupportedLevel(member);
+
+    public PeerQueue MeasureQueue(MemberId member) => peers.MeasureQueue(member);
 }
