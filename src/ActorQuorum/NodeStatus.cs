@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft;
+
 namespace ActorQuorum;
 
 /// <summary>A node's point-in-time view of itself and its cluster.</summary>
@@ -49,4 +51,12 @@ public sealed partial record NodeStatus
     /// <summary>The cluster's feature level, as far as this node has applied the log.</summary>
     /// <remarks>The level rises when all members run a release that supports a higher one. It never falls.</remarks>
     public int FeatureLevel { get; init; }
+
+    internal MemberTrouble Trouble { get; init; }
+
+    /// <summary>Why this node cannot do its job, and what to do about it. Null if it can.</summary>
+    internal string? Problem =>
+        Trouble != MemberTrouble.None ? $"{Trouble.Describe(Self.Name)} {Trouble.Advise()}"
+        : CanVote ? null
+        : "the cluster has not accepted this node's data directory yet, so the node cannot vote";
 }

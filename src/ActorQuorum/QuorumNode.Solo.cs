@@ -77,7 +77,7 @@ public sealed partial class QuorumNode : ISoloNode
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _services.Logger.LogError(failure, "{Node} could not replace its damaged state: {Reason}", _options.Name, failure.Message);
+            _services.Logger.LogError(failure, "{Node} could not replace its data: {Reason}", _options.Name, failure.Message);
         }
     }
 
@@ -135,11 +135,11 @@ public sealed partial class QuorumNode : ISoloNode
         store.Repair(NewIncarnation);
         _services.Tally.ResetCommitIndex();
         _services.Logger.LogWarning(
-            "{Node} deleted its damaged state. It cannot vote until cluster {Cluster:x16} accepts its new data directory",
+            "{Node} deleted its data. It cannot vote until cluster {Cluster:x16} accepts its new data directory",
             _options.Name, store.Identity.ClusterId);
     }
 
-    private ulong NewIncarnation() => NewIncarnation(_services.Time);
+    private ulong NewIncarnation() => _services.Incarnations.Next();
 
     /// <summary>Stops the current instance and changes its data directory. Starts a new instance even if the change failed.</summary>
     private async Task RestartAsync(

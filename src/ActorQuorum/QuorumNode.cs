@@ -108,16 +108,6 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
     /// <summary>Stops the node, and blocks the thread until it has stopped. Use <see cref="DisposeAsync"/> instead if you can.</summary>
     public void Dispose() => Task.Run(StopAsync).GetAwaiter().GetResult();
 
-    /// <summary>
-    /// Returns a new incarnation: an id that distinguishes a member's new data directory from a lost one. The id starts with the
-    /// current time, so it is higher than the member's earlier ids.
-    /// </summary>
-    internal static ulong NewIncarnation(TimeProvider time)
-    {
-        const int RandomBits = 22;
-        return ((ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << RandomBits) | (NewId() & ((1UL << RandomBits) - 1));
-    }
-
     /// <summary>Returns a random number, for example for a cluster id.</summary>
     internal static ulong NewId() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 

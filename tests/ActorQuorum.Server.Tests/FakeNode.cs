@@ -1,6 +1,7 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Tests.Etcd;
@@ -38,6 +39,8 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     public MemberId Leader { get; set; } = new(0xA1);
 
     public bool CanVote { get; set; } = true;
+
+    public MemberTrouble Trouble { get; set; }
 
     public string ClientAddress { get; set; } = "127.0.0.1:2391";
 
@@ -78,7 +81,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
                     AppliedIndex = _index,
                     Revision = ((KeyValueView)_store.View).Revision,
                     LogSizeBytes = 12_345, StateSizeBytes = 12_345,
-                    CanVote = CanVote,
+                    CanVote = CanVote, Trouble = Trouble,
                 };
             }
         }

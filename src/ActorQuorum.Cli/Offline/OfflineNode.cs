@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Configuration;
 using ActorQuorum.Files;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Cli.Offline;
 
@@ -21,7 +22,7 @@ internal sealed class OfflineNode
     public static ulong NewClusterId() => QuorumNode.NewId();
 
     /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
-    public static ulong NewIncarnation() => QuorumNode.NewIncarnation(TimeProvider.System);
+    public static ulong NewIncarnation() => new Incarnations(TimeProvider.System).Next();
 
     public void AddTo(Command command, bool needsConfirmation = true)
     {

@@ -69,6 +69,12 @@ internal sealed record Heartbeat(
 
     /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.</summary>
     public ulong Founding { get; init; }
+
+    /// <summary>The term of the entry at the commit index; zero if unknown.</summary>
+    public long CommitTerm { get; init; }
+
+    /// <summary>The highest incarnation of the follower that the leader knows; zero if unknown.</summary>
+    public ulong KnownIncarnation { get; init; }
 }
 
 /// <summary>Answers <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
@@ -77,6 +83,9 @@ internal sealed record HeartbeatReply(
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
     public long Session { get; init; }
+
+    /// <summary>Only for the leader's log.</summary>
+    public MemberTrouble Trouble { get; init; }
 }
 
 /// <summary>Tells an up-to-date follower to start an election immediately (dissertation §3.10).</summary>

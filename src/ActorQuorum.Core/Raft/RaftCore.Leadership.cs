@@ -70,13 +70,17 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers) SendHeartbeat(follower);
     }
 
-    private void SendHeartbeat(Progress follower) =>
-        Send(new Heartbeat(
-            _options.Group, Self, follower.Id, Term, _options.Incarnation, Math.Min(CommitIndex, follower.MatchIndex), _round)
+    private void SendHeartbeat(Progress follower)
+    {
+        var commitIndex = Math.Min(CommitIndex, follower.MatchIndex);
+        Send(new Heartbeat(_options.Group, Self, follower.Id, Term, _options.Incarnation, commitIndex, _round)
         {
             Session = follower.Session,
             Founding = Fingerprint,
+            CommitTerm = commitIndex >= _log.BaseIndex ? _log.TermAt(commitIndex) : 0,
+            KnownIncarnation = Math.Max(follower.Incarnation, _memberships.Latest.GetIncarnation(follower.Id)),
         });
+    }
 
     private void OnHeartbeat(Heartbeat heartbeat)
     {
@@ -88,8 +92,10 @@ internal sealed partial class RaftCore
             return;
         }
 
+        var hadLeader = HasActiveLeader && heartbeat.Term == Term;
         Follow(heartbeat.Term, heartbeat.From);
         _session = heartbeat.Session;
+        CheckDirectory(heartbeat, hadLeader);
 
         // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log (row RP-9).
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
@@ -97,9 +103,10 @@ internal sealed partial class RaftCore
     }
 
     private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>
-        Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote)
+        Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,
+            Trouble = Trouble,
         });
 
     private void OnHeartbeatReply(HeartbeatReply reply)

@@ -224,7 +224,8 @@ internal sealed partial class RaftCore
     /// the only node able to complete the change (dissertation §4.2.2).
     /// </summary>
     public bool CanCampaign =>
-        _installing is null && !IsSuperseded && (_memberships.Latest.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
+        _installing is null && !IsSuperseded && !_hasLostEntries
+        && (_memberships.Latest.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
 
     private bool IsMember(MemberId id) => _memberships.Latest.Find(id) is not null;
 

@@ -5,9 +5,6 @@ namespace ActorQuorum.Core.Raft;
 /// <content>Leadership transfer: dissertation §3.10.</content>
 internal sealed partial class RaftCore
 {
-    /// <summary>How long a leader waits for a write to complete before it considers its disk hung, in election timeouts.</summary>
-    private const int HungDiskTimeouts = 5;
-
     private MemberId _transferTo;
     private TimeSpan _transferDeadline;
     private bool _isTransferSent;
@@ -44,8 +41,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void CheckDisk()
     {
-        var isWaiting = _persistSequence > _durableSequence;
-        if (isWaiting && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts) OnHandOver(_memberships.Latest);
+        if (IsDiskHung) OnHandOver(_memberships.Latest);
     }
 
     private void CheckTransfer()

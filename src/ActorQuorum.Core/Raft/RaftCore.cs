@@ -125,6 +125,9 @@ internal sealed partial class RaftCore
     {
         // Raft §6: accept any sender, because it may belong to a configuration that this node has not seen yet.
         if (message.Group != _options.Group || message.To != Self) return;
+
+        // A member that has lost entries neither votes nor acknowledges anything until it has a new data directory.
+        if (_hasLostEntries && message is not Heartbeat) return;
         switch (message)
         {
             case RequestVote request: OnRequestVote(request); break;

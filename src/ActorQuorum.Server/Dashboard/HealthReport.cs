@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Dashboard.Wire;
@@ -107,6 +108,8 @@ internal sealed class HealthReport
                 Add(
                     Health.Impaired, $"{name} runs a release that is too old for this cluster.",
                     $"Upgrade it. It supports feature level {member.SupportedLevel}, and the cluster is at level {level}.");
+            else if (member.Summary is { Trouble: not MemberTrouble.None and var trouble })
+                Add(Health.Impaired, trouble.Describe(name), trouble.Advise());
             else if (member.Summary is { CanVote: false } && !member.Info.IsLearner)
                 Add(
                     Health.Impaired, $"{name} has a new data directory and cannot vote yet.",

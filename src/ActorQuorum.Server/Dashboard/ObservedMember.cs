@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Server.Dashboard;
 
@@ -34,7 +35,7 @@ internal sealed class ObservedMember
         _ => "candidate",
     };
 
-    public bool IsReadyVoter => !Info.IsLearner && Summary is { CanVote: true };
+    public bool IsReadyVoter => !Info.IsLearner && Summary is { CanVote: true, Trouble: MemberTrouble.None };
 
     /// <summary>The average requests per second over the last few seconds. Null until there are two samples.</summary>
     public double? RequestRate => _summaries.Count > 1 && _summaries.Peek() is var first && Summary is { } last

@@ -113,9 +113,9 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        if (!status.CanVote)
+        if (status.Problem is { } problem)
         {
-            response.Errors.Add("actorquorum: the cluster has not accepted this node's data directory yet, so the node cannot vote");
+            response.Errors.Add($"actorquorum: {problem}");
         }
 
         foreach (var alarm in await node.ReadAlarmsAsync(context.CancellationToken))

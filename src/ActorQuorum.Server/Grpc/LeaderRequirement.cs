@@ -1,8 +1,12 @@
+using ActorQuorum.Core.Raft;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Handles etcd's <c>hasleader</c> header, which asks the node to fail a call instead of waiting for a leader.</summary>
+/// <summary>
+/// Handles etcd's <c>hasleader</c> header, which asks the node to fail a call instead of waiting for a leader. A node that cannot follow
+/// its leader counts as having none, so that its clients move to another member.
+/// </summary>
 internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 {
     private const string Header = "hasleader";
@@ -14,7 +18,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether the request must fail because there is no leader.</summary>
-    public bool ShouldReject(HttpRequest request) => node.Status.Leader.IsNone && RequiresLeader(request);
+    public bool ShouldReject(HttpRequest request) => RequiresLeader(request) && IsCutOff(node.Status);
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
     /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>
@@ -22,6 +26,9 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 
     /// <summary>Whether a stream was cancelled because there is no leader.</summary>
     public static bool IsLost(HttpContext stream) => stream.Features.Get<Supervision>() is { IsLeaderLost: true };
+
+    private static bool IsCutOff(NodeStatus status) =>
+        status.Leader.IsNone || (status.Trouble != MemberTrouble.None && status.Leader != status.Self.Id);
 
     private static bool RequiresLeader(HttpRequest request) =>
         request.Headers.ContainsKey(Header) || request.Headers.ContainsKey(GatewayHeader);
@@ -57,7 +64,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 
         private void Check()
         {
-            _checksWithoutLeader = _node.Status.Leader.IsNone ? _checksWithoutLeader + 1 : 0;
+            _checksWithoutLeader = IsCutOff(_node.Status) ? _checksWithoutLeader + 1 : 0;
             if (IsLeaderLost)
             {
                 _cancellation.Cancel();

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Metrics;
 using ActorQuorum.Server.Etcd;
@@ -26,8 +27,8 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
     };
 
     /// <summary>
-    /// The node is healthy if no alarm is active, it has a leader, and a linearizable read succeeds. With <c>serializable=true</c>,
-    /// only the node itself is checked. <c>exclude</c> specifies an alarm to ignore.
+    /// The node is healthy if no alarm is active, it is not in trouble, it has a leader, and a linearizable read succeeds. With
+    /// <c>serializable=true</c>, only the node itself is checked. <c>exclude</c> specifies an alarm to ignore.
     /// </summary>
     private async Task<HttpReply> HealthAsync(HttpContext context)
     {
@@ -36,6 +37,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         var alarms = await ReadAlarmsAsync(context.RequestAborted);
         var alarm = alarms.Select(active => GetName(active.Alarm)).FirstOrDefault(name => !excluded.Contains(name));
         var reason = alarm is not null ? $"ALARM {alarm}"
+            : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
             : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, context) is { } error
                 ? $"RANGE ERROR:{error}"
@@ -54,6 +56,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         var alarms = await ReadAlarmsAsync(context.RequestAborted);
         return alarms.Any(active => active.Alarm == AlarmType.Corrupt)
             ? Probe("data_corruption", "alarm activated: CORRUPT")
+            : node.Status.Problem is { } problem ? Probe("member", problem)
             : Probe("linearizable_read", await ReadAsync(Consistency.Linearizable, context));
     }
 

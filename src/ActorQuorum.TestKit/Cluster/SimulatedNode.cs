@@ -294,6 +294,7 @@ public sealed partial class SimulatedNode
         Compaction = _options.Compaction,
         CheckInterval = _options.Log.CheckInterval,
         Repair = () => RepairRequested?.Invoke(this),
+        ReplaceDirectory = _ => throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{Name} gives up an intact data directory"),
         ReserveBytes = _options.Log.ReserveBytes,
         MeasureDisk = () => DiskGauge.Classify(Disk.GetFreeBytes(_options.DataDirectory), _options.Log.ReserveBytes),
         QuotaBytes = store.QuotaBytes,

@@ -6,6 +6,11 @@ namespace ActorQuorum.Actors;
 internal sealed record CoreStatus(
     Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, long AppliedIndex, bool CanVote)
 {
+    public MemberTrouble Trouble { get; init; }
+
     public static CoreStatus From(RaftCore core) =>
-        new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.AppliedIndex, core.CanVote);
+        new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.AppliedIndex, core.CanVote)
+        {
+            Trouble = core.Trouble,
+        };
 }

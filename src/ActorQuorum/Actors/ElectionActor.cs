@@ -24,6 +24,8 @@ internal sealed class ElectionActor(
     /// <summary>The indexes of the entries for which a caller on this node is awaiting a result.</summary>
     private readonly HashSet<long> _awaitedIndexes = [];
 
+    public TroubleWatch? Troubles { get; init; }
+
     protected override void Handle(object message)
     {
         switch (message)
@@ -65,6 +67,7 @@ internal sealed class ElectionActor(
         {
             tally.FindPeer(reply.From)?.HeartbeatAnswered(reply.Round, context.Now, tally.RoundTripSeconds);
             if (context.WatchesHeartbeats && core.Role == Role.Leader) context.Node.Tell(new MemberAnswered(reply.From));
+            Troubles?.Report(reply.From, reply.Trouble);
         }
 
         Step(input);
@@ -75,6 +78,7 @@ internal sealed class ElectionActor(
         context.Clock.Tell(ClockMessage.ElectionTicked);
         Step(tick);
         identity.Check(core, context.Now);
+        Troubles?.Check(core, context.Now);
     }
 
     private void Send(RaftMessage message)

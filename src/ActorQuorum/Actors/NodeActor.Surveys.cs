@@ -67,6 +67,7 @@ internal sealed partial class NodeActor
             Term = core.Term,
             Leader = core.Leader,
             CanVote = core.CanVote,
+            Trouble = core.Trouble,
             CommitIndex = core.CommitIndex,
             AppliedIndex = core.AppliedIndex,
             Uptime = context.Now,

@@ -65,7 +65,8 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
                 LogSizeBytes = tally.LogSizeBytes,
                 StateSizeBytes = tally.StateSizeBytes,
                 StateQuotaBytes = tally.StateQuotaBytes,
-                CanVote = core.CanVote,
+                CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
+                Trouble = core.Trouble,
                 FeatureLevel = Level(),
             };
         }

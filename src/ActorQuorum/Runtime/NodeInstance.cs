@@ -81,8 +81,7 @@ internal sealed partial class NodeInstance
         {
             QuotaBytes = options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes,
         };
-        var storage = NodeStorage.Open(
-            services.Files, options, configured, () => QuorumNode.NewIncarnation(services.Time), machine, isRestart);
+        var storage = NodeStorage.Open(services.Files, options, configured, services.Incarnations.Next, machine, isRestart);
         var identity = NodeIdentity.FromStorage(configured, storage);
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
@@ -148,6 +147,11 @@ internal sealed partial class NodeInstance
             Compaction = options.Compaction,
             CheckInterval = options.Log.CheckInterval,
             Repair = repair,
+            ReplaceDirectory = known =>
+            {
+                services.Incarnations.Exceed(known);
+                repair();
+            },
             Memory = services.Memory,
             ReserveBytes = options.Log.ReserveBytes,
             StorageLogger = loggers.CreateLogger("ActorQuorum.Storage"),

@@ -19,4 +19,6 @@ internal sealed record NodeServices(NodeOptions Options, ILoggerFactory Loggers,
     public IFileSystem Files { get; } = new LocalFileSystem();
 
     public TimeProvider Time { get; init; } = NodeTime.Instance;
+
+    public Incarnations Incarnations { get; } = new(NodeTime.Instance);
 }

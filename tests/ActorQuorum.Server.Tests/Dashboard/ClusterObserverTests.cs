@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Metrics;
@@ -65,6 +66,14 @@ public sealed class ClusterObserverTests
             Problem = "n3 runs a release that is too old for this cluster.",
             Remedy = "Upgrade it. It supports feature level 1, and the cluster is at level 2.",
         });
+
+    [Fact]
+    public void A_member_with_a_hung_disk_does_not_count_as_a_spare()
+    {
+        var overview = Observe(Leader, Up(1), Up(2), Up(3, summary => summary with { Trouble = MemberTrouble.DiskHung }));
+        (overview.Health, overview.Explanation).ShouldBe((Health.Impaired, "If one more member fails, the cluster stops serving clients."));
+        overview.Notices.ShouldHaveSingleItem().Problem.ShouldStartWith("The disk of n3 does not complete its writes");
+    }
 
     [Fact]
     public void A_node_without_a_quorum_reports_how_many_members_are_needed()

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.Etcd;
 using Google.Protobuf;
 
@@ -18,6 +19,22 @@ public sealed class LeaderRequirementTests
         var reply = await rig.Client.CallWithLeaderAsync(ServerRig.Range, range);
         (reply.Code, reply.Message).ShouldBe((14, "etcdserver: no leader"));
         (await rig.Client.CallAsync(ServerRig.Range, range)).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_follower_with_a_hung_disk_sends_its_clients_elsewhere()
+    {
+        var time = new ManualTime();
+        await using var rig = await ServerRig.OpenAsync(time: time);
+        (rig.Node.BlocksRequests, rig.Node.Leader) = (true, new MemberId(0xB2));
+        var stream = rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
+        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the stream waits");
+
+        rig.Node.Trouble = MemberTrouble.DiskHung;
+        for (var i = 0; i < 3; i++) time.Advance(s_second);
+
+        (await stream.InTime()).Message.ShouldBe("etcdserver: no leader");
+        (await rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest()).InTime()).Message.ShouldBe("etcdserver: no leader");
     }
 
     [Fact]

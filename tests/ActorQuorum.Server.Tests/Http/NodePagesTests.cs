@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 
@@ -33,6 +34,21 @@ public sealed class NodePagesTests
         rig.Node.Failure = new QuorumException(QuorumError.TimedOut, "no majority answers");
         (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
         (await client.GetAsync("/readyz")).Status.ShouldBe(503);
+    }
+
+    [Fact]
+    public async Task A_node_that_cannot_do_its_job_is_alive_but_not_ready()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        rig.Node.CanVote = false;
+        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
+
+        (rig.Node.CanVote, rig.Node.Trouble) = (true, MemberTrouble.DiskHung);
+        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 does not complete its writes");
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
+        (await client.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");
+        (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
     }
 
     [Fact]

@@ -49,9 +49,12 @@ internal static class MessageGenerators
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
              select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p) { Session = n }),
         Raft(from h in Head from a in Number from b in Number from n in Number from f in Founding
-             select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b) { Session = n, Founding = f }),
-        Raft(from h in Head from a in Number from p in Flag from n in Number
-             select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p) { Session = n }),
+             select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)
+             {
+                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f,
+             }),
+        Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberTrouble>())
+             select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p) { Session = n, Trouble = t }),
         Raft(from h in Head select new TimeoutNow(h.Group, Header.From, Header.To, h.Term, Header.Incarnation)),
         Raft(Introductions),
         Forwards.Select(forward => (PeerMessage)forward),
@@ -87,7 +90,7 @@ internal static class MessageGenerators
             Uptime = TimeSpan.FromMilliseconds(uptime), FreeBytes = free, StateSizeBytes = size, StateQuotaBytes = commit, Requests = size,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
-            Elections = [.. elections.Take(ElectionHistory.Limit)],
+            Elections = [.. elections.Take(ElectionHistory.Limit)], Trouble = (MemberTrouble)(term % 4),
         };
 
     private static Gen<ElectionRecord> Elections =>

@@ -114,7 +114,10 @@ internal sealed class NodeActors
             new(setup.ClusterId, self.Name, setup.Machine, view.NameOf, environment.Time, setup.ReserveBytes),
             setup.StorageLogger ?? setup.Logger, turn));
         context.Election = environment.Start("election", () => new ElectionActor(
-            context, core, peers, tally, new(electionLogger, self.Name, view.NameOf), new(electionLogger, self.Name, view.NameOf), turn));
+            context, core, peers, tally, new(electionLogger, self.Name, view.NameOf), new(electionLogger, self.Name, view.NameOf), turn)
+        {
+            Troubles = new(setup.Logger, view.NameOf, setup.ReplaceDirectory),
+        });
         context.Clock = environment.Start("clock", () => new ClockActor(context));
     }
 

@@ -51,6 +51,9 @@ internal sealed record NodeSetup
     /// <summary>Restarts the node with an empty state. Called by the NodeActor when the node's state is damaged.</summary>
     public Action? Repair { get; init; }
 
+    /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation above the given one.</summary>
+    public Action<ulong>? ReplaceDirectory { get; init; }
+
     public CompactionOptions Compaction { get; init; } = new();
 
     /// <summary>The logger for snapshots. Null means <see cref="Logger"/>.</summary>

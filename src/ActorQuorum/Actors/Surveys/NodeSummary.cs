@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Actors.Surveys;
 
@@ -17,6 +18,8 @@ internal sealed record NodeSummary
     public MemberId Leader { get; init; }
 
     public bool CanVote { get; init; }
+
+    public MemberTrouble Trouble { get; init; }
 
     public long CommitIndex { get; init; }
 

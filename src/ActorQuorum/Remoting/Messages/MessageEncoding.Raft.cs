@@ -24,11 +24,12 @@ internal static partial class MessageEncoding
             Heartbeat m => new Wire.Heartbeat
             {
                 Group = group, Term = term, CommitIndex = (ulong)m.CommitIndex, Round = (ulong)m.Round, Session = (ulong)m.Session,
-                Founding = m.Founding,
+                Founding = m.Founding, CommitTerm = (ulong)m.CommitTerm, KnownIncarnation = m.KnownIncarnation,
             },
             HeartbeatReply m => new Wire.HeartbeatReply
             {
                 Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
+                Trouble = (uint)m.Trouble,
             },
             RequestVote m => new Wire.RequestVote
             {
@@ -116,13 +117,19 @@ internal static partial class MessageEncoding
     {
         Session = Number(m.Session),
         Founding = m.Founding,
+        CommitTerm = Number(m.CommitTerm),
+        KnownIncarnation = m.KnownIncarnation,
     };
 
     private static HeartbeatReply FromWire(Wire.HeartbeatReply m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote)
     {
         Session = Number(m.Session),
+        Trouble = ToTrouble(m.Trouble),
     };
+
+    /// <summary>Ignores a kind of trouble that only a later release knows.</summary>
+    private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,

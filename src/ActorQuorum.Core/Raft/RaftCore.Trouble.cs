@@ -1,0 +1,53 @@
+namespace ActorQuorum.Core.Raft;
+
+/// <content>
+/// Detects that this member cannot do its job (docs/deviations.md, "Members in trouble"). These checks are not part of the Raft paper.
+/// </content>
+internal sealed partial class RaftCore
+{
+    /// <summary>How long a member waits for a write to complete before it considers its disk hung, in election timeouts.</summary>
+    private const int HungDiskTimeouts = 5;
+
+    /// <summary>
+    /// How long a member must be in trouble before it gives up its data directory, in election timeouts. By then, a leader that needs
+    /// this member for its quorum has stepped down.
+    /// </summary>
+    private const int ReplacementTimeouts = 4;
+
+    private bool _hasLostEntries;
+    private TimeSpan? _outdatedSince;
+
+    public MemberTrouble Trouble =>
+        _hasLostEntries ? MemberTrouble.LostEntries
+        : IsIgnoredByLeader ? MemberTrouble.Superseded
+        : IsDiskHung ? MemberTrouble.DiskHung
+        : MemberTrouble.None;
+
+    /// <summary>The highest incarnation of this member that the leader knows. A new data directory needs a higher one.</summary>
+    public ulong KnownIncarnation { get; private set; }
+
+    /// <summary>
+    /// Whether the node should start again with an empty data directory. This needs a leader that has a quorum without this member.
+    /// Otherwise the directory may be needed to recover the cluster.
+    /// </summary>
+    public bool NeedsNewDirectory =>
+        Role == Role.Follower && HasActiveLeader && _leaderLastHeard - _outdatedSince >= _options.ElectionTimeout * ReplacementTimeouts;
+
+    private bool IsIgnoredByLeader => KnownIncarnation > _options.Incarnation && Role == Role.Follower && HasActiveLeader;
+
+    private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
+
+    /// <summary>
+    /// Compares the data directory with what the leader knows of it. The commit index in a heartbeat never exceeds what this member
+    /// has acknowledged, so a proven member must have that entry. If it does not, it may also have forgotten votes.
+    /// </summary>
+    private void CheckDirectory(Heartbeat heartbeat, bool hadLeader)
+    {
+        var hasEntry = heartbeat.CommitTerm == 0
+            ? heartbeat.CommitIndex <= _log.LastIndex
+            : _log.Matches(heartbeat.CommitIndex, heartbeat.CommitTerm);
+        KnownIncarnation = heartbeat.KnownIncarnation;
+        _hasLostEntries |= CanVote && !hasEntry && !IsIgnoredByLeader;
+        _outdatedSince = !_hasLostEntries && !IsIgnoredByLeader ? null : hadLeader ? _outdatedSince ?? _now : _now;
+    }
+}

@@ -1,0 +1,24 @@
+using System.Security.Cryptography;
+
+namespace ActorQuorum.Runtime;
+
+/// <summary>
+/// Creates incarnations: ids that distinguish a member's new data directory from a lost one. Each must be higher than the member's
+/// earlier ids. The clock usually ensures that. If it does not, the leader reports the id to exceed.
+/// </summary>
+internal sealed class Incarnations(TimeProvider time)
+{
+    private const int RandomBits = 22;
+
+    private ulong _floor;
+
+    /// <summary>Makes all later incarnations higher than <paramref name="known"/>.</summary>
+    public void Exceed(ulong known) => Volatile.Write(ref _floor, Math.Max(known, Volatile.Read(ref _floor)));
+
+    public ulong Next()
+    {
+        var now = (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var milliseconds = Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1);
+        return (milliseconds << RandomBits) | (uint)RandomNumberGenerator.GetInt32(1 << RandomBits);
+    }
+}
