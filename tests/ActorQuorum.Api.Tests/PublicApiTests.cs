@@ -38,15 +38,17 @@ public sealed class PublicApiTests
         Directory.EnumerateFiles(s_source, "PublicAPI.Unshipped.txt", SearchOption.AllDirectories).SelectMany(File.ReadLines)
             .ShouldBe(["#nullable enable"], $"Everything on main is released. Move the lines to {ListName}.");
 
-    /// <summary>Fails if the analyzer is turned off, or if a library has no list.</summary>
+    /// <summary>Checks the types even if the analyzer is turned off, or if a library has no list.</summary>
     [Theory]
     [MemberData(nameof(Libraries))]
-    public void Every_public_type_is_listed(string library)
+    public void The_public_types_are_the_listed_ones(string library)
     {
-        var listed = ReadList($"src/{library}/{ListName}").Select(line => line.Split('<')[0]);
+        var listed = ReadList($"src/{library}/{ListName}")
+            .Where(line => line is not ("" or ['#', ..]) && !line.Contains("->", StringComparison.Ordinal))
+            .Select(line => line.Split('<')[0]);
         var types = Assembly.Load(library).ExportedTypes.Select(type => type.FullName!.Split('`')[0].Replace('+', '.'));
 
-        types.Except(listed).ShouldBeEmpty();
+        types.Distinct().ShouldBe(listed.Distinct(), ignoreOrder: true);
     }
 
     [Theory]

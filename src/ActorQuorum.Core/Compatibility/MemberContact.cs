@@ -4,11 +4,12 @@ namespace ActorQuorum;
 
 public partial record MemberContact
 {
+    // Generated JSON readers assign null to a property that the input lacks. That must not erase the address.
     [Obsolete("Use PeerAddress.", DiagnosticId = Obsoletion.Id)]
-    public string Peer { get => PeerAddress; init => PeerAddress = value; }
+    public string Peer { get => PeerAddress; init => PeerAddress = value ?? PeerAddress; }
 
     [Obsolete("Use ClientAddress.", DiagnosticId = Obsoletion.Id)]
-    public string Client { get => ClientAddress; init => ClientAddress = value; }
+    public string Client { get => ClientAddress; init => ClientAddress = value ?? ClientAddress; }
 
     /// <summary>Omits the obsolete properties from <see cref="ToString"/>.</summary>
     protected virtual bool PrintMembers(StringBuilder builder)

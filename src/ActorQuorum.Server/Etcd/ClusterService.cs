@@ -3,6 +3,7 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -32,10 +33,11 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         }
 
         var status = node.Status;
-        return new MemberListResponse
-        {
-            Header = Header, Members = { ToWire(status.Members, context) }, FeatureLevel = (uint)status.FeatureLevel,
-        };
+        var response = new MemberListResponse { Header = Header, Members = { ToWire(status.Members, context) } };
+
+        // Only a joining node needs the level. JSON stays as in etcd, because some of its readers reject unknown fields.
+        if (context is not GatewayCallContext) response.FeatureLevel = (uint)status.FeatureLevel;
+        return response;
     }
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)

@@ -78,7 +78,8 @@ internal static class AnnouncementCodec
         // Every protocol version sets these two fields.
         { ProtocolVersion: 0 } or { ClusterId: 0 } => AnnouncementVerdict.Malformed,
         _ when announcement.ClusterId != clusterId => AnnouncementVerdict.OtherCluster,
-        { ProtocolVersion: < PeerProtocol.Oldest or > PeerProtocol.Newest } => AnnouncementVerdict.OtherVersion,
+        { ProtocolVersion: var version } when version < PeerProtocol.Oldest || version > PeerProtocol.Newest =>
+            AnnouncementVerdict.OtherVersion,
         _ when announcement.Id == self.Value => AnnouncementVerdict.Own,
         _ => AnnouncementVerdict.Taken,
     };

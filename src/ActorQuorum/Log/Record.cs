@@ -24,7 +24,7 @@ internal enum RecordKind
     Snapshot = 6,
 
     /// <summary>
-    /// An entry that raises the feature level. It has its own kind, because the first releases do not check the kind of an entry.
+    /// An entry that raises the feature level. It has its own kind, because version 0.1.0 does not check the kind of an entry.
     /// </summary>
     LevelEntry = 7,
 }

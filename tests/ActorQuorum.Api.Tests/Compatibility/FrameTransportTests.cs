@@ -98,7 +98,7 @@ public sealed class FrameTransportTests : IAsyncLifetime
 
     private async Task<QuorumNode> StartAsync(UnreliableNetwork network, NodeOptions options)
     {
-        var steady = options with { Election = new() { Timeout = TimeSpan.FromSeconds(1) } };
+        var steady = options with { Election = new() { Timeout = TimeSpan.FromSeconds(3) } };
         _nodes.Add(await QuorumNode.StartAsync(steady, quorum => quorum.UseTransport(network.Join)));
         return _nodes[^1];
     }

@@ -26,6 +26,10 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
+    public void The_release_before_this_level_is_listed() =>
+        Release.Last.Level.ShouldBeGreaterThanOrEqualTo(FeatureLevel.Current - 1, "Add the newest commit of main to Release.All.");
+
+    [Fact]
     public async Task The_last_release_is_upgraded_under_writes_a_lock_and_a_watch()
     {
         var old = await Release.Last.BuildAsync();

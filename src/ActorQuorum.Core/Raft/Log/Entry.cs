@@ -13,8 +13,8 @@ internal enum EntryKind
     Configuration = 2,
 
     /// <summary>
-    /// Raises the cluster's feature level. It is not a command, because the first releases skip a command that they do not know. They
-    /// refuse an entry of an unknown kind.
+    /// Raises the cluster's feature level. It is not a command, because version 0.1.0 skips a command that it does not know. It
+    /// refuses an entry of an unknown kind.
     /// </summary>
     FeatureLevel = 3,
 }

@@ -11,9 +11,16 @@ internal static class PeerProtocol
     /// <summary>The oldest version that this release reads. Version 1 did not use Akka.Remote.</summary>
     public const uint Oldest = 2;
 
-    /// <summary>The newest version that this release reads. Version 3 adds level entries, and snapshots that contain a level.</summary>
-    public const uint Newest = 3;
+    /// <summary>The newest version that this release reads.</summary>
+    public static uint Newest => ForLevel(FeatureLevel.Current);
 
-    /// <summary>Returns the version that the members of a cluster send at a feature level.</summary>
-    public static uint ForLevel(int level) => level == FeatureLevel.Initial ? Oldest : Newest;
+    /// <summary>Returns the version that the members of a cluster send at a feature level. A released pair never changes.</summary>
+    public static uint ForLevel(int level) => level switch
+    {
+        1 => 2,
+
+        // Adds level entries, and snapshots that contain a level.
+        2 => 3,
+        _ => throw new ArgumentOutOfRangeException(nameof(level), level, "This feature level has no protocol version."),
+    };
 }
