@@ -40,6 +40,8 @@ internal sealed record PeerRefusal(RefusalKind Reason, string Text);
 /// <summary>Decides which messages this node accepts.</summary>
 internal static class PeerGate
 {
+    private const string RejoinAdvice = "stop it, clear its data directory with `aq reset`, and start it with --join";
+
     private const int MaxLoggedCharacters = 500;
 
     /// <summary>Returns the first reason to refuse a message, or null to accept it.</summary>
@@ -59,7 +61,8 @@ internal static class PeerGate
         if (header.To != self.Self)
         {
             return new(RefusalKind.WrongReceiver,
-                $"{NameOf(self)} (member {self.Self}) is listening here, not member {header.To}. Compare the members' peer addresses.");
+                $"{NameOf(self)} (member {self.Self}) is listening here, not member {header.To}. Compare the members' peer addresses. "
+                + $"If {NameOf(self)} was removed and added again, it has a new id: {RejoinAdvice}.");
         }
 
         if (header.From == self.Self)
@@ -118,7 +121,8 @@ internal static class PeerGate
         {
             return new(RefusalKind.NotAMember,
                 $"{NameOf(header)} (member {header.From}) is not a known member of the cluster of {NameOf(self)}. "
-                + "It was removed, or not added yet. Otherwise, compare cluster.members.");
+                + "It was removed, or not added yet. Otherwise, compare cluster.members. "
+                + $"If it was added again under a new id, {RejoinAdvice}.");
         }
 
         if (header.Contact is not { } contact)

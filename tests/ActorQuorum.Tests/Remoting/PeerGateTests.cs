@@ -61,6 +61,13 @@ public class PeerGateTests
     }
 
     [Fact]
+    public void Both_sides_explain_how_a_member_with_a_new_id_rejoins()
+    {
+        Validate(Self, Good with { To = new MemberId(9) }, RefusalKind.WrongReceiver).ShouldContain("`aq reset`, and start it with --join");
+        Validate(Self, Good, RefusalKind.NotAMember).ShouldContain("`aq reset`, and start it with --join");
+    }
+
+    [Fact]
     public void An_unknown_node_is_accepted_only_when_allowed()
     {
         var isAllowed = false;

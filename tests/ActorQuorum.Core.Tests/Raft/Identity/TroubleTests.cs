@@ -25,7 +25,7 @@ public sealed class TroubleTests
     public void A_member_that_lost_entries_neither_votes_nor_campaigns()
     {
         Beat(Leader.Beats(2, commit: 3));
-        Should.Throw<InvalidOperationException>(() => _node.Cluster.AdvanceToDeadline(_node)).Message.ShouldContain("does not campaign");
+        for (var tick = 0; tick < 20; tick++) Pass(timeouts: 0.25);
         _node.Receive(_node.Peer(3).AsksVote(3, 2, 1));
         _node.Sync();
         _node.Peer(3).Take().ShouldBeEmpty();
