@@ -124,11 +124,13 @@ internal sealed class HealthReport
     {
         string[] versions = [.. _members.Select(member => member.Summary?.Version).OfType<string>().Distinct()];
         if (versions.Length > 1)
-            Add(Health.Good, $"The members are running different versions: {string.Join(", ", versions)}.", "Finish the upgrade soon.");
+            Add(Health.Good, $"The members are running different versions: {string.Join(", ", versions)}.", "Finish the upgrade.");
         if (!_members.Any(member => member.SupportedLevel > level)) return;
         var awaited = string.Join(", ", _members.Where(member => !(member.SupportedLevel > level)).Select(each => _getName(each.Info.Id)));
         if (awaited.Length > 0)
-            Add(Health.Good, $"The cluster is still at feature level {level}.", $"The level rises once a newer release runs on {awaited}.");
+            Add(
+                Health.Good, $"The cluster is still at feature level {level}.",
+                $"The level rises once a newer release runs on {awaited}. After that, no member can go back.");
     }
 
     private void CheckSpace()

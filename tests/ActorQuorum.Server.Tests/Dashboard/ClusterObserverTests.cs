@@ -53,7 +53,7 @@ public sealed class ClusterObserverTests
         {
             Severity = Health.Good,
             Problem = "The cluster is still at feature level 2.",
-            Remedy = "The level rises once a newer release runs on n2, n3.",
+            Remedy = "The level rises once a newer release runs on n2, n3. After that, no member can go back.",
         });
     }
 
