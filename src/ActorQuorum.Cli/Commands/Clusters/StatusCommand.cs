@@ -99,6 +99,15 @@ internal static class StatusCommand
             if (row.Status is { } status)
                 details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
+        foreach (var row in rows) PrintProblems(row);
+    }
+
+    /// <summary>Prints what the node reports as errors. A missing leader is already shown in its role.</summary>
+    private static void PrintProblems(Row row)
+    {
+        const string Prefix = "actorquorum: ";
+        foreach (var error in row.Status?.Errors.Where(error => error != "etcdserver: no leader") ?? [])
+            Console.WriteLine($"{row.Name}: {(error.StartsWith(Prefix, StringComparison.Ordinal) ? error[Prefix.Length..] : error)}");
     }
 
     private static string[] Cells(Row row, StatusResponse status) =>
