@@ -15,6 +15,8 @@ public sealed class ClusterPageTests(Browser browser)
         var page = await browser.OpenAsync(cluster.GetPageUrl(follower));
         await WaitForHeadingAsync(page, "Healthy");
         await Row(page, first).GetByText("leader", new() { Exact = true }).WaitForAsync();
+        var level = await Row(page, first).Locator("[data-label='Max. level']").InnerTextAsync();
+        await page.GetByText($"feature level {level}", new() { Exact = true }).WaitForAsync();
 
         await cluster.StopAsync(first);
         var second = await cluster.LeaderAsync();

@@ -1,6 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Features;
+using ActorQuorum.Server;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
 
@@ -60,6 +63,15 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_cannot_join_a_cluster_at_a_higher_feature_level()
+    {
+        var (newcomer, address) = (Cluster.CreateNewcomer(), Cluster.CreateNewcomer().ClientAddress);
+        await using var node = await QuorumNode.StartLocalAsync();
+        await using var server = await EtcdServer.StartAsync(new NewerNode(node), address, new(), NullLoggerFactory.Instance, default);
+        await AssertJoinFailsAsync(newcomer, address, 1, $"is at feature level {FeatureLevel.Current + 1}, but this release supports only");
+    }
+
+    [Fact]
     public async Task A_founder_cannot_join_another_cluster()
     {
         await Founder.KillAsync();
@@ -95,5 +107,18 @@ public sealed class JoinRefusalTests : IAsyncLifetime
         refused.Errors.ShouldContain(expectedError);
         refused.Errors.Split('\n').Length.ShouldBe(1, refused.Errors);
         Directory.Exists(newcomer.DataDirectory).ShouldBeFalse();
+    }
+
+    private sealed class NewerNode(IQuorumNode node) : IQuorumNode
+    {
+        public NodeStatus Status => node.Status with { FeatureLevel = FeatureLevel.Current + 1 };
+
+        public Task Completion => node.Completion;
+
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            node.ProposeAsync(command, cancellationToken);
+
+        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+            node.QueryAsync(query, consistency, cancellationToken);
     }
 }

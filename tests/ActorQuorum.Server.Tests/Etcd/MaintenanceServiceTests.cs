@@ -1,3 +1,4 @@
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
 using Google.Protobuf;
@@ -94,7 +95,7 @@ public sealed class MaintenanceServiceTests
         status.ShouldBe(new StatusResponse
         {
             Version = "3.5.13", DbSize = 12_345, DbSizeInUse = 12_345, Leader = 0xA1, RaftIndex = 1, RaftTerm = 7, RaftAppliedIndex = 0,
-            ProductVersion = ProductVersion.Text,
+            ProductVersion = ProductVersion.Text, SupportedFeatureLevel = FeatureLevel.Current,
         });
     }
 
