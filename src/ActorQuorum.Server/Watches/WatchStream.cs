@@ -43,6 +43,13 @@ internal sealed class WatchStream : IDisposable
     private CancellationToken _cancellationToken;
     private long _nextId;
     private bool _notifiesProgress;
+    private bool _isProgressRequested;
+
+    /// <summary>
+    /// The lowest revision that a progress response may report: the highest one in a response or at a progress request so far. Clients
+    /// resume their watches after the reported revision, so a lower one would repeat events.
+    /// </summary>
+    private long _minProgress;
 
     public WatchStream(
         IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> getAccessError,
@@ -69,6 +76,7 @@ internal sealed class WatchStream : IDisposable
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
+            if (_isProgressRequested) await SendStreamProgressAsync();
             await output.FlushAsync();
         }
     }
@@ -84,7 +92,7 @@ internal sealed class WatchStream : IDisposable
     {
         WatchRequest.RequestUnionOneofCase.CreateRequest => CreateAsync(request.CreateRequest),
         WatchRequest.RequestUnionOneofCase.CancelRequest => CancelAsync(request.CancelRequest.WatchId),
-        WatchRequest.RequestUnionOneofCase.ProgressRequest => SendStreamProgressAsync(),
+        WatchRequest.RequestUnionOneofCase.ProgressRequest => RequestProgressAsync(),
         _ => ValueTask.CompletedTask,
     };
 
@@ -253,14 +261,25 @@ internal sealed class WatchStream : IDisposable
     {
         foreach (var watch in _watches.Values.Where(watch => watch.WantsProgress).ToArray())
         {
-            if (watch.IsQuiet && GetProgress(watch) is { } revision) await _output.SendAsync(new(Header(revision), watch.Id));
+            if (watch.IsQuiet && GetProgress(watch) is { } revision && revision >= _minProgress)
+                await _output.SendAsync(new(Header(revision), watch.Id));
             watch.IsQuiet = true;
         }
     }
 
-    /// <summary>Answers a progress request with a single response for all watches.</summary>
+    private ValueTask RequestProgressAsync()
+    {
+        _minProgress = Math.Max(_minProgress, _hub.Source.History.Revision);
+        return SendStreamProgressAsync();
+    }
+
+    /// <summary>
+    /// Answers a progress request with a single response for all watches. If a watch is behind, the sender tries again when it has no
+    /// other work. As in etcd, there is no response if a watch begins in the future.
+    /// </summary>
     private async ValueTask SendStreamProgressAsync()
     {
+        _isProgressRequested = false;
         var minRevision = long.MaxValue;
         foreach (var watch in _watches.Values)
         {
@@ -268,7 +287,8 @@ internal sealed class WatchStream : IDisposable
             minRevision = Math.Min(minRevision, revision);
         }
 
-        if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), WatchAnswer.NoWatch));
+        if (minRevision < _minProgress) _isProgressRequested = true;
+        else if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), WatchAnswer.NoWatch));
     }
 
     /// <summary>Returns the revision up to which all events were sent, or null if the watch begins in the future.</summary>
@@ -292,5 +312,9 @@ internal sealed class WatchStream : IDisposable
         _timers.Add(timer);
     }
 
-    private AnswerHeader Header(long revision) => AnswerHeader.Create(_node.Status, revision);
+    private AnswerHeader Header(long revision)
+    {
+        _minProgress = Math.Max(_minProgress, revision);
+        return AnswerHeader.Create(_node.Status, revision);
+    }
 }

@@ -222,6 +222,35 @@ public sealed class WatchStreamTests : IDisposable
     }
 
     [Fact]
+    public async Task A_progress_request_is_answered_only_after_every_watch_has_caught_up()
+    {
+        await CreateAsync(new() { Key = Text("a") });
+        _client.IsBlocked = true;
+        for (var i = 0; i < 6; i++) Put(i == 5 ? "a" : "b");
+        (await _client.NextAsync()).Header.Revision.ShouldBe(7);
+        await _stream.EnqueueAsync(new() { CreateRequest = new() { Key = Text("b"), StartRevision = 2 } }, CancellationToken.None);
+        await _stream.EnqueueAsync(new() { ProgressRequest = new() }, CancellationToken.None);
+        _client.IsBlocked = false;
+
+        (await _client.NextAsync()).IsCreated.ShouldBeTrue();
+        (await _client.NextAsync()).Events.Count.ShouldBe(5);
+        var progress = await _client.NextAsync();
+        (progress.WatchId, progress.Header.Revision).ShouldBe((WatchAnswer.NoWatch, 7));
+    }
+
+    [Fact]
+    public async Task A_watch_that_is_behind_gets_no_progress_notification()
+    {
+        Put("a");
+        _client.IsBlocked = true;
+        await CreateAsync(new() { Key = Text("a"), StartRevision = 1, ProgressNotify = true });
+        _time.Advance(_options.ProgressPeriod);
+        _client.IsBlocked = false;
+
+        (await _client.NextAsync()).Events.Count.ShouldBe(1);
+    }
+
+    [Fact]
     public async Task A_stopped_node_ends_the_stream()
     {
         await CreateAsync(new() { Key = Text("a") });
