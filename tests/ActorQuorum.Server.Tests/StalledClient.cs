@@ -44,6 +44,9 @@ internal sealed class StalledClient : IDisposable
     /// <summary>Completes when the server has closed the connection.</summary>
     public Task Closed { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Whether the server closed the connection with a TCP reset.</summary>
+    public bool IsConnectionReset { get; private set; }
+
     public static async Task<StalledClient> ConnectAsync(string address)
     {
         var client = new StalledClient(new TcpClient { NoDelay = true });
@@ -73,6 +76,9 @@ internal sealed class StalledClient : IDisposable
         BinaryPrimitives.WriteInt32BigEndian(size, sizeBytes);
         return WriteAsync([.. Frame(WindowUpdateFrame, 0, 0, size), .. Frame(WindowUpdateFrame, 0, stream, size)]);
     }
+
+    /// <summary>Closes the client's side of the connection, and continues to read.</summary>
+    public void HalfClose() => _tcp.Client.Shutdown(SocketShutdown.Send);
 
     public void Dispose()
     {
@@ -127,6 +133,7 @@ internal sealed class StalledClient : IDisposable
         }
         catch (Exception closed) when (closed is IOException or SocketException or ObjectDisposedException or InvalidOperationException)
         {
+            IsConnectionReset = closed.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset };
         }
     }
 }

@@ -118,7 +118,7 @@ internal sealed class SharedPort(
             if (TryAdmit(connection) && await OpenAsync(connection) is (var opened, var isHttp2))
             {
                 connection = opened;
-                isAccepted = (isHttp2 ? _http2 : _http1).Writer.TryWrite(opened);
+                isAccepted = isHttp2 ? _http2.Writer.TryWrite(new GracefulConnection(opened)) : _http1.Writer.TryWrite(opened);
             }
         }
         finally

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Server.Auth;
@@ -12,14 +11,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>A connection after its TLS handshake. It gives Kestrel the decrypted data and the features that HTTPS requires.</summary>
-internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnectionFeature, ITlsApplicationProtocolFeature
+internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {
-    private readonly ConnectionContext _inner;
     private readonly SslStream _stream;
 
     public TlsConnection(ConnectionContext inner, SslStream stream)
+        : base(inner)
     {
-        _inner = inner;
         _stream = stream;
         ClientCertificate = stream.RemoteCertificate as X509Certificate2;
         var memory = inner.Features.Get<IMemoryPoolFeature>()?.MemoryPool ?? MemoryPool<byte>.Shared;
@@ -43,58 +41,14 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
 
     public bool IsHttp2 => _stream.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2;
 
-    public override IDuplexPipe Transport
-    {
-        get => _inner.Transport;
-        set => _inner.Transport = value;
-    }
-
-    public override string ConnectionId
-    {
-        get => _inner.ConnectionId;
-        set => _inner.ConnectionId = value;
-    }
-
-    public override IFeatureCollection Features => _inner.Features;
-
-    public override IDictionary<object, object?> Items
-    {
-        get => _inner.Items;
-        set => _inner.Items = value;
-    }
-
-    public override CancellationToken ConnectionClosed
-    {
-        get => _inner.ConnectionClosed;
-        set => _inner.ConnectionClosed = value;
-    }
-
-    public override EndPoint? LocalEndPoint
-    {
-        get => _inner.LocalEndPoint;
-        set => _inner.LocalEndPoint = value;
-    }
-
-    public override EndPoint? RemoteEndPoint
-    {
-        get => _inner.RemoteEndPoint;
-        set => _inner.RemoteEndPoint = value;
-    }
-
     /// <summary>Returns the certificate from the handshake, without renegotiating.</summary>
     public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken) => Task.FromResult(ClientCertificate);
 
-    public override void Abort(ConnectionAbortedException abortReason) => _inner.Abort(abortReason);
-
-    public override void Abort() => _inner.Abort();
-
     public override async ValueTask DisposeAsync()
     {
-        // Dispose both even if an exception is thrown.
-        await using var inner = _inner;
-        await using var stream = _stream;
         try
         {
+            await using var stream = _stream;
             await Input.CompleteAsync();
             await Output.CompleteAsync();
         }
@@ -102,7 +56,9 @@ internal sealed class TlsConnection : ConnectionContext, IDuplexPipe, ITlsConnec
         {
             // The client has disconnected.
         }
-
-        await base.DisposeAsync();
+        finally
+        {
+            await base.DisposeAsync();
+        }
     }
 }
