@@ -7,11 +7,13 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum;
 
 /// <content>Capabilities used only by the client-facing server.</content>
-public sealed partial class QuorumNode : IBudgetedNode, IStoredNode, ISnapshotNode, IWatchedNode
+public sealed partial class QuorumNode : IBudgetedNode, IStoredNode, ISnapshotNode, IWatchedNode, IPeerTlsNode
 {
     MemoryBudget IBudgetedNode.Memory => _services.Memory;
 
     string IStoredNode.DataDirectory => _options.Storage == StorageKind.Disk ? Path.GetFullPath(_options.DataDirectory) : "";
+
+    bool IPeerTlsNode.UsesPeerTls => _options.Akka?.GetBoolean("akka.remote.socket.tls.enabled") == true;
 
     WatchHub IWatchedNode.Watches => _instance.Watches;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Capabilities;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Auth;
@@ -22,6 +23,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     // As in etcd, membership responses have no revision.
     private ResponseHeader Header => node.HeaderAt(revision: 0);
+
+    private bool IsPeerTls => node is IPeerTlsNode { UsesPeerTls: true };
 
     /// <summary>Requires no authentication, because clients list the members before they log in.</summary>
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
@@ -47,7 +50,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         return new MemberAddResponse
         {
             Header = Header,
-            Member = members.FirstOrDefault(member => member.PeerURLs.Contains("http://" + newMembers[0].PeerAddress)),
+            Member = members.FirstOrDefault(member => member.PeerURLs.Contains(MemberUrls.ToUrl(newMembers[0].PeerAddress, IsPeerTls))),
             Members = { members },
         };
     }
@@ -79,7 +82,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
     private IEnumerable<KeyValues.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
     {
         var useTls = isTls ?? context.GetHttpContext().Request.IsHttps;
-        return members.Select(member => MemberUrls.ToWire(member, useTls));
+        return members.Select(member => MemberUrls.ToWire(member, IsPeerTls, useTls));
     }
 
     private async Task<IReadOnlyList<KeyValues.Etcd.Member>> ChangeAsync(

@@ -13,21 +13,23 @@ internal static class MemberUrls
     private const string HttpsPrefix = "https://";
 
     /// <summary>Leaves the name and URLs empty if they are not known yet. Clients show such a member as "unstarted".</summary>
-    public static Member ToWire(MemberInfo member, bool isTls)
+    public static Member ToWire(MemberInfo member, bool isPeerTls, bool isClientTls)
     {
         var wire = new Member { ID = member.Id.Value, Name = member.Name, IsLearner = member.IsLearner };
         if (member.PeerAddress.Length > 0)
         {
-            wire.PeerURLs.Add(HttpPrefix + member.PeerAddress);
+            wire.PeerURLs.Add(ToUrl(member.PeerAddress, isPeerTls));
         }
 
         if (member.ClientAddress.Length > 0)
         {
-            wire.ClientURLs.Add((isTls ? HttpsPrefix : HttpPrefix) + member.ClientAddress);
+            wire.ClientURLs.Add(ToUrl(member.ClientAddress, isClientTls));
         }
 
         return wire;
     }
+
+    public static string ToUrl(string address, bool isTls) => (isTls ? HttpsPrefix : HttpPrefix) + address;
 
     /// <summary>Returns the members to add, or null if a name or URL is invalid. Each member must have exactly one peer URL.</summary>
     public static IReadOnlyList<MemberContact>? ParseNewMembers(MemberAddRequest request)

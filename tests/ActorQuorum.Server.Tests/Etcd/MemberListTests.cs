@@ -1,4 +1,6 @@
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Tests.PublicApi;
+using Akka.Configuration;
 using Member = ActorQuorum.KeyValues.Etcd.Member;
 
 namespace ActorQuorum.Server.Tests.Etcd;
@@ -17,6 +19,20 @@ public sealed class MemberListTests
             new Member { ID = 0xB2, Name = "n2", PeerURLs = { "http://127.0.0.1:7102" }, ClientURLs = { "http://127.0.0.1:2392" } },
         ]);
         rig.Node.LastConsistency.ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData("akka.remote.socket.tls.enabled = on", "https://n1:1")]
+    [InlineData("", "http://n1:1")]
+    public async Task Peer_urls_show_whether_the_members_use_TLS(string setting, string url)
+    {
+        await using var cluster = new InMemoryCluster(1);
+        var node = await cluster.StartAsync(
+            "n1", change: options => options with { Akka = options.Akka.WithFallback(ConfigurationFactory.ParseString(setting)) });
+        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        using var client = new WireClient(server.Address);
+        var member = (await client.CallAsync(ServerRig.MemberList, new MemberListRequest())).Read(MemberListResponse.Parser).Members[0];
+        (member.PeerURLs[0], member.ClientURLs[0]).ShouldBe((url, "http://n1:2"));
     }
 
     [Fact]
