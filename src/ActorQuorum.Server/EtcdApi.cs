@@ -42,7 +42,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, time, log);
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
-        _grpc = new(leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments);
+        _grpc = new(
+            leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments, _services.Startup);
         _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Streams, _services.Clients, Instruments, time);
         _pages = new(node, _metrics.Reader, admin);
         _browsers = new(node, server);

@@ -42,7 +42,8 @@ internal sealed class ServerServices : IDisposable
         IQuorumNode node, LimitOptions limits, int messageLimitBytes, MemoryBudget budget, AdminAddress? admin, bool? isTls,
         TimeProvider time, ILogger log)
     {
-        var access = new CallAccess(node, time, admin, log);
+        Startup = new(node, time);
+        var access = new CallAccess(node, time, admin, log, Startup);
         Clients = new SlowClientGuard(time, log);
         Streams = new(budget, access);
         _interceptor = new CallInterceptor(access, Clients, log);
@@ -69,6 +70,8 @@ internal sealed class ServerServices : IDisposable
         AddGrpc(messageLimitBytes);
     }
 
+    public StartupGate Startup { get; }
+
     public SlowClientGuard Clients { get; }
 
     public StreamBudgets Streams { get; }
@@ -79,7 +82,11 @@ internal sealed class ServerServices : IDisposable
 
     public GrpcRoutes BuildRoutes() => new(Provider, endpoints => _endpoints.ForEach(map => map(endpoints)));
 
-    public void Dispose() => _provider?.Dispose();
+    public void Dispose()
+    {
+        Startup.Dispose();
+        _provider?.Dispose();
+    }
 
     private void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
         where TService : class

@@ -44,6 +44,8 @@ public sealed partial class QuorumNode : IQuorumNode, ITransferNode, IInspectabl
 
     AuthState IAuthNode.Auth => _instance.Auth;
 
+    bool IAuthNode.IsReplayingAuth => _instance.IsReplayingAuth;
+
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 

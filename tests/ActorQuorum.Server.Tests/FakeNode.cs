@@ -53,6 +53,11 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
     /// <summary>Whether the node has not yet applied the command that enabled authentication.</summary>
     public bool IsLocked { get; set; }
 
+    /// <summary>Whether the node has not yet applied some other change to users or roles.</summary>
+    public bool HasOutdatedUsers { get; set; }
+
+    public bool IsReplayingAuth => IsLocked || HasOutdatedUsers;
+
     public AuthState Auth => IsLocked ? AuthState.Locked : _store.Auth;
 
     public WatchHub Watches => _store.Watches;

@@ -16,21 +16,18 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 {
     private const int TokenKeyBytes = 32;
 
+    private readonly VerifiedPasswords _verified = new();
+
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
-        // Without a leader, use the local state, so that operators can still log in and repair the cluster. The exception is a node
-        // that is still replaying its log, because it has not loaded the users yet.
-        var knowsUsers = access.State != AuthState.Locked;
-        var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
-        if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
-
-        // Hash the password of an unknown user too, so that the response time does not reveal which users exist.
-        var user = auth.Users.GetValueOrDefault(request.Name);
-        var isCorrect = await passwords.RunAsync(
-            () => PasswordHash.Matches(request.Password, user is null ? default : user.PasswordHash.Span), context.CancellationToken);
-        return isCorrect && user is not null
-            ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
-            : throw AuthRefusal.LoginFailed.ToException();
+        try
+        {
+            return await LogInAsync(request, context);
+        }
+        catch (QuorumException error)
+        {
+            throw ErrorTable.TryAgain(ErrorTable.ToStatus(error.Error)).ToException();
+        }
     }
 
     public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context)
@@ -51,6 +48,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     public override async Task<AuthUserAddResponse> UserAdd(AuthUserAddRequest request, ServerCallContext context)
     {
         var hasNoPassword = request.Options is { NoPassword: true };
+        if (!hasNoPassword) RejectHashedPassword(request.Password, request.HashedPassword);
         var hash = hasNoPassword ? ByteString.Empty : await HashAsync(request.Password, context);
         return new()
         {
@@ -81,6 +79,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     public override async Task<AuthUserChangePasswordResponse> UserChangePassword(
         AuthUserChangePasswordRequest request, ServerCallContext context)
     {
+        RejectHashedPassword(request.Password, request.HashedPassword);
+
         // As in etcd, the user cannot log in after a change to an empty password.
         var hash = request.Password.Length == 0 ? ByteString.Empty : await HashAsync(request.Password, context);
         return new() { Header = await ChangeAsync(new() { Kind = Kind.SetPassword, User = request.Name, Secret = hash }, context) };
@@ -138,6 +138,12 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             context),
     };
 
+    /// <summary>etcd's hashes are bcrypt hashes, which members cannot verify. As in etcd, a plain password takes precedence.</summary>
+    private static void RejectHashedPassword(string password, string hashedPassword)
+    {
+        if (password.Length == 0 && hashedPassword.Length > 0) throw ErrorTable.HashedPassword.ToException();
+    }
+
     private static StoredPermission ToStored(ByteString key, ByteString rangeEnd, int access) =>
         new() { Key = key, RangeEnd = rangeEnd, Access = access };
 
@@ -147,6 +153,21 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         Key = UnsafeByteOperations.UnsafeWrap(permission.Interval.Start),
         RangeEnd = UnsafeByteOperations.UnsafeWrap(permission.Interval.RangeEnd),
     };
+
+    private async Task<AuthenticateResponse> LogInAsync(AuthenticateRequest request, ServerCallContext context)
+    {
+        // Without a leader, use the local state, so that operators can still log in and repair the cluster. The exception is a node
+        // that is still replaying its log, because it has not loaded the users yet.
+        var knowsUsers = access.State != AuthState.Locked;
+        var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
+        if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
+
+        var user = auth.Users.GetValueOrDefault(request.Name);
+        var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
+        return isCorrect && user is not null
+            ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
+            : throw AuthRefusal.LoginFailed.ToException();
+    }
 
     private async Task<ByteString> HashAsync(string password, ServerCallContext context) =>
         UnsafeByteOperations.UnsafeWrap(await passwords.RunAsync(() => PasswordHash.Create(password), context.CancellationToken));

@@ -18,7 +18,8 @@ namespace ActorQuorum.Server.Auth;
 /// Identifies the user of each gRPC or JSON call, and authorizes the calls that the state machine does not check. While
 /// authentication is disabled, it rejects only administrative calls from other machines.
 /// </summary>
-internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddress? admin = null, ILogger? log = null)
+internal sealed class CallAccess(
+    IQuorumNode node, TimeProvider time, AdminAddress? admin = null, ILogger? log = null, StartupGate? startup = null)
 {
     private const string Bearer = "Bearer ";
 
@@ -69,6 +70,14 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     public AuthState State => _node?.Auth ?? AuthState.Initial;
 
     public AuthTokens Tokens { get; } = new(time);
+
+    /// <summary>Read this before a call is checked, because the node can catch up between the check and the response.</summary>
+    public EarlyRefusals EarlyRefusals => new(IsStarting ? State : null);
+
+    private bool IsStarting => startup is { IsStarting: true };
+
+    /// <summary>Whether a method works on keys, leases or locks.</summary>
+    public static bool IsDataCall(string method) => GetRule(null, method) == Rule.Data;
 
     /// <summary>Returns the authenticated user, to be included in the command or query.</summary>
     /// <exception cref="RpcException">The token is invalid.</exception>
@@ -211,7 +220,8 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
         var http = context.GetHttpContext();
         if (FindToken(http.Request.Headers) is not { } token) return GetCaller(auth, http.Features.Get<CertificateUser>(), http.Connection);
         if (Tokens.Find(auth, token) is { } caller) return caller;
-        if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name)) _unknownUsers.Add(name, "token", http.Connection);
+        if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name) && !IsStarting)
+            _unknownUsers.Add(name, "token", http.Connection);
         throw AuthRefusal.BadToken.ToException();
     }
 
@@ -220,7 +230,7 @@ internal sealed class CallAccess(IQuorumNode node, TimeProvider time, AdminAddre
     {
         if (certificate is null) return default;
         if (auth.Users.TryGetValue(certificate.Name, out var user)) return Caller.ForUser(user);
-        _unknownUsers.Add(certificate.Name, "certificate", connection);
+        if (!IsStarting) _unknownUsers.Add(certificate.Name, "certificate", connection);
         throw AuthRefusal.Denied.ToException();
     }
 }

@@ -1,6 +1,4 @@
 using ActorQuorum.Runtime;
-using ActorQuorum.Server.Etcd;
-using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;
 
@@ -9,24 +7,35 @@ namespace ActorQuorum.Server.Auth;
 /// </summary>
 internal sealed class PasswordQueue
 {
-    /// <summary>The maximum number of callers, including those whose password is being hashed.</summary>
-    public const int Limit = 32;
+    /// <summary>
+    /// The maximum number of callers, including those whose password is being hashed. It is large because all clients of a node log in
+    /// at once after a restart.
+    /// </summary>
+    public const int Limit = 1024;
+
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(30);
 
     private readonly ExpensiveWork _hashing = new(Math.Max(1, Environment.ProcessorCount / 2));
     private int _count;
 
     /// <summary>Waits for a free slot, and runs <paramref name="work"/>.</summary>
-    /// <exception cref="RpcException">Too many callers are waiting.</exception>
+    /// <exception cref="QuorumException">Too many callers are waiting.</exception>
     public async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken)
     {
         try
         {
-            if (Interlocked.Increment(ref _count) > Limit) throw ErrorTable.TooManyRequests.ToException();
-            return await _hashing.RunAsync(work, Timeout.InfiniteTimeSpan, cancellationToken);
+            if (Interlocked.Increment(ref _count) > Limit) throw Overloaded();
+            return await _hashing.RunAsync(work, s_maxWait, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            throw Overloaded();
         }
         finally
         {
             Interlocked.Decrement(ref _count);
         }
     }
+
+    private static QuorumException Overloaded() => new(QuorumError.Overloaded, "too many passwords are waiting to be hashed");
 }

@@ -14,10 +14,15 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
+        var early = access.EarlyRefusals;
         try
         {
             access.Check(request, context);
             return await continuation(request, context);
+        }
+        catch (RpcException refusal) when (early.Includes(refusal.Status))
+        {
+            throw EarlyRefusals.GetReplacement(request).ToException();
         }
         catch (Exception error) when (error is not RpcException)
         {
@@ -29,11 +34,16 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         TRequest request, IServerStreamWriter<TResponse> responseStream, ServerCallContext context,
         ServerStreamingServerMethod<TRequest, TResponse> continuation)
     {
+        var early = access.EarlyRefusals;
         try
         {
             access.Check(request, context);
             await continuation(request, responseStream, context);
             ThrowIfLeaderIsLost(context);
+        }
+        catch (RpcException refusal) when (early.Includes(refusal.Status))
+        {
+            throw EarlyRefusals.Starting.ToException();
         }
         catch (Exception error) when (error is not RpcException)
         {
@@ -45,11 +55,16 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         IAsyncStreamReader<TRequest> requestStream, IServerStreamWriter<TResponse> responseStream, ServerCallContext context,
         DuplexStreamingServerMethod<TRequest, TResponse> continuation)
     {
+        var early = access.EarlyRefusals;
         try
         {
             access.Check(null, context);
             await continuation(requestStream, responseStream, context);
             ThrowIfLeaderIsLost(context);
+        }
+        catch (RpcException refusal) when (early.Includes(refusal.Status))
+        {
+            throw EarlyRefusals.Starting.ToException();
         }
         catch (InvalidProtocolBufferException)
         {

@@ -11,6 +11,9 @@ internal static class ErrorTable
     /// <summary>A member's name or address is invalid.</summary>
     public static Status BadMember => new(StatusCode.InvalidArgument, "etcdserver: given member URLs are invalid");
 
+    public static Status HashedPassword =>
+        new(StatusCode.InvalidArgument, "actorquorum: hashedPassword is not supported; send the password in the field password");
+
     public static Status NoLeader => new(StatusCode.Unavailable, "etcdserver: no leader");
 
     public static Status NotLeader => new(StatusCode.FailedPrecondition, "etcdserver: not leader");
@@ -60,6 +63,13 @@ internal static class ErrorTable
             new(StatusCode.FailedPrecondition, "actorquorum: the request needs a higher feature level; upgrade all members"),
         _ => new(StatusCode.Internal, $"actorquorum: {error}, an error that etcd's API does not define"),
     };
+
+    /// <summary>
+    /// Rewords a temporary failure of a login or a new stream, so that etcd's Go client keeps its watches and retries. It ends them
+    /// after code 8, after a stream fails with "no leader", and after a login fails with any of etcd's own messages.
+    /// </summary>
+    public static Status TryAgain(Status cause) =>
+        new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");
 
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 

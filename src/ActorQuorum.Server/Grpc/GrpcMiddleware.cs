@@ -13,7 +13,7 @@ namespace ActorQuorum.Server.Grpc;
 /// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
 internal sealed class GrpcMiddleware(
     LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, StreamBudgets streams, SlowClientGuard clients,
-    ServerInstruments instruments)
+    ServerInstruments instruments, StartupGate startup)
 {
     private const string ContentType = "application/grpc";
     private const string StatusHeader = "grpc-status";
@@ -41,7 +41,8 @@ internal sealed class GrpcMiddleware(
         try
         {
             var refusal = Status.DefaultSuccess;
-            if (leader.ShouldReject(context.Request))
+            var isStarting = startup.IsStarting;
+            if (!isStarting && leader.ShouldReject(context.Request))
             {
                 refusal = ErrorTable.NoLeader;
             }
@@ -55,6 +56,8 @@ internal sealed class GrpcMiddleware(
                 refusal = takenBytes > 0 ? Status.DefaultSuccess : ErrorTable.TooManyRequests;
             }
 
+            if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
+            if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await WaitForStartAsync(context, route);
             if (refusal.StatusCode != StatusCode.OK)
             {
                 Refuse(context.Response, refusal);
@@ -88,6 +91,15 @@ internal sealed class GrpcMiddleware(
         }
 
         instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, GetStatusCode(context.Response), startedAt, !isUnary);
+    }
+
+    /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
+    private async Task<Status> WaitForStartAsync(HttpContext context, GrpcRoute route)
+    {
+        if (leader.ShouldReject(context.Request) || (startup.IsReplaying && CallAccess.IsDataCall(route.Method.FullName)))
+            await startup.WaitAsync(context.RequestAborted);
+        if (!leader.ShouldReject(context.Request)) return Status.DefaultSuccess;
+        return route.Method.Type == MethodType.Unary && !route.IsLogin ? ErrorTable.NoLeader : EarlyRefusals.Starting;
     }
 
     /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>

@@ -7,7 +7,10 @@ using Microsoft.AspNetCore.Routing;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>A gRPC method and the handler that Grpc.AspNetCore built for it.</summary>
-internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync);
+internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync)
+{
+    public bool IsLogin { get; } = Method.FullName == "/etcdserverpb.Auth/Authenticate";
+}
 
 /// <summary>
 /// Finds gRPC methods by path. All paths are literals, so a dictionary is enough, and it costs less than the routing middleware.

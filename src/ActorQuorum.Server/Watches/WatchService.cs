@@ -2,6 +2,7 @@ using ActorQuorum.Capabilities;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
@@ -39,10 +40,16 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
 
     private string? GetAccessError(ServerCallContext context, KeyInterval keys)
     {
+        var early = access.EarlyRefusals;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
             return null;
+        }
+        catch (RpcException error) when (early.Includes(error.Status))
+        {
+            // End the stream instead of the watch, because clients retry a stream.
+            throw EarlyRefusals.Starting.ToException();
         }
         catch (RpcException error)
         {

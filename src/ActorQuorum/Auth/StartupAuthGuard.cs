@@ -8,29 +8,44 @@ namespace ActorQuorum.Auth;
 
 /// <summary>
 /// Keeps authentication enforced while a restarted node replays its log. The snapshot may predate the command that enabled
-/// authentication, so all clients are denied until the node has reapplied that command.
+/// authentication, so no client is admitted until the node has reapplied that command.
 /// </summary>
-/// <param name="machine">The state machine, restored from the snapshot.</param>
-/// <param name="durable">The log after the snapshot.</param>
-internal sealed class StartupAuthGuard(KeyValueStore machine, DurableState durable)
+internal sealed class StartupAuthGuard
 {
-    private readonly long _enabledAt =
-        durable.Entries.LastOrDefault(entry => entry.Index > durable.Snapshot.Index && EnablesAuth(entry))?.Index ?? 0;
+    private readonly KeyValueStore _machine;
+    private readonly long _switchedAt;
+    private readonly long _changedAt;
 
-    public AuthState GetState(long appliedIndex) => appliedIndex < _enabledAt ? AuthState.Locked : machine.Auth;
-
-    private static bool EnablesAuth(Entry entry)
+    /// <param name="machine">The state machine, restored from the snapshot.</param>
+    /// <param name="durable">The log after the snapshot.</param>
+    public StartupAuthGuard(KeyValueStore machine, DurableState durable)
     {
-        if (entry.Kind != EntryKind.Command) return false;
-        if (!Command.TryDecode(entry.Payload, out var kind, out var request) || kind != CommandKind.Auth) return false;
+        _machine = machine;
+        foreach (var entry in durable.Entries)
+        {
+            if (entry.Index <= durable.Snapshot.Index || ReadChange(entry) is not { } change) continue;
+            _changedAt = entry.Index;
+            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = entry.Index;
+        }
+    }
+
+    /// <summary>Returns <see cref="AuthState.Locked"/> until the node knows whether authentication is enabled.</summary>
+    public AuthState GetState(long appliedIndex) => appliedIndex < _switchedAt ? AuthState.Locked : _machine.Auth;
+
+    public bool IsReplaying(long appliedIndex) => appliedIndex < _changedAt;
+
+    private static AuthChange? ReadChange(Entry entry)
+    {
+        if (entry.Kind != EntryKind.Command) return null;
+        if (!Command.TryDecode(entry.Payload, out var kind, out var request) || kind != CommandKind.Auth) return null;
         try
         {
-            return AuthChange.Parser.ParseFrom(request.Span).Kind == AuthChange.Types.Kind.Enable;
+            return AuthChange.Parser.ParseFrom(request.Span);
         }
         catch (InvalidProtocolBufferException)
         {
-            // The state machine refuses a malformed command, so the command cannot enable authentication.
-            return false;
+            // The state machine refuses a malformed command, so the command changes nothing.
+            return null;
         }
     }
 }

@@ -54,6 +54,8 @@ internal sealed partial class NodeInstance
     /// <summary>The users and roles that the node has applied.</summary>
     public AuthState Auth => _auth.GetState(_services.Tally.AppliedIndex);
 
+    public bool IsReplayingAuth => _auth.IsReplaying(_services.Tally.AppliedIndex);
+
     public bool HasEnded => _environment.Lifetime.HasEnded;
 
     /// <summary>The node's status. During shutdown, the node reports itself as a follower without a leader.</summary>

@@ -24,7 +24,7 @@ public sealed class LockedNodeTests
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.IsLocked = true;
         var reply = await rig.Client.CallAsync(path, request);
-        (reply.Code, reply.Message, rig.Node.Requests).ShouldBe((3, "etcdserver: user name is empty", 0));
+        (reply.Code, rig.Node.Requests).ShouldBe((14, 0));
     }
 
     [Fact]
@@ -36,6 +36,6 @@ public sealed class LockedNodeTests
         rig.Node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
         var reply = await rig.Client.CallAsync(
             "/etcdserverpb.Auth/Authenticate", new AuthenticateRequest { Name = "alice", Password = "apple" });
-        (reply.Code, reply.Message).ShouldBe((14, "etcdserver: no leader"));
+        (reply.Code, reply.Message).ShouldBe((14, "actorquorum: try again: no leader"));
     }
 }

@@ -1,5 +1,4 @@
 using ActorQuorum.Server.Auth;
-using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Auth;
 
@@ -19,8 +18,8 @@ public sealed class PasswordQueueTests
         }
 
         var accepted = Enumerable.Range(0, PasswordQueue.Limit).Select(_ => queue.RunAsync(Work, CancellationToken.None)).ToList();
-        var refused = await Should.ThrowAsync<RpcException>(() => queue.RunAsync(Work, CancellationToken.None));
-        refused.Status.ShouldBe(new Status(StatusCode.ResourceExhausted, "etcdserver: too many requests"));
+        var refused = await Should.ThrowAsync<QuorumException>(() => queue.RunAsync(Work, CancellationToken.None));
+        refused.Error.ShouldBe(QuorumError.Overloaded);
 
         release.Set();
         await Task.WhenAll(accepted);

@@ -149,6 +149,18 @@ public sealed class AuthStateTests
         started.GetState(0).ShouldBeSameAs(_rig.State);
     }
 
+    [Theory]
+    [InlineData("user add a", false)]
+    [InlineData("disable", true)]
+    public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
+    {
+        var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
+        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [entry]));
+
+        (started.IsReplaying(1), started.GetState(1) == AuthState.Locked).ShouldBe((true, isLocked));
+        (started.IsReplaying(2), started.GetState(2) == AuthState.Locked).ShouldBe((false, false));
+    }
+
     [Fact]
     public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
