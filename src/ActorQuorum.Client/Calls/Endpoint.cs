@@ -10,6 +10,9 @@ internal sealed class Endpoint : IDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
+    // A node that has completed a TLS handshake is responsive, but may need time to validate the client's certificate.
+    private static readonly TimeSpan TlsConfirmTimeout = TimeSpan.FromSeconds(10);
+
     // A request rejected with one of these messages had no effect. "etcdserver: server stopped" is not listed, because a node can
     // return it after accepting a write.
     private static readonly string[] NotTakenMessages =
@@ -18,10 +21,13 @@ internal sealed class Endpoint : IDisposable
     // Marks permission errors that are specific to one endpoint. Errors about the user's permissions begin with "etcdserver: " instead.
     private const string ActorQuorumPrefix = "actorquorum: ";
 
-    // .NET's message when the server closes a new connection before accepting a request, as a TLS node does with plaintext clients.
-    private const string NotEstablished = "An HTTP/2 connection could not be established";
+    // A node uses this prefix when it rejects a login or a stream for a temporary reason.
+    private const string TryAgainPrefix = "actorquorum: try again: ";
 
-    // A TLS node sends this error code to plaintext clients (RFC 9113 §7). .NET may report it instead of the message above.
+    // After an error with one of these prefixes, a write may have taken effect. The second means that a proxy failed.
+    private static readonly string[] UnknownOutcomePrefixes = ["actorquorum: internal error", "Bad gRPC response. HTTP status code: 5"];
+
+    // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
     private readonly GrpcChannel _channel;
@@ -40,6 +46,9 @@ internal sealed class Endpoint : IDisposable
         var sockets = new SocketsHttpHandler
         {
             ConnectCallback = ConnectAsync, UseProxy = false,
+            PlaintextStreamFilter = (context, _) => new(new ConfirmedStream(
+                context.PlaintextStream, _tls is null ? ConnectTimeout : TlsConfirmTimeout,
+                cause => new NotConnectedException(RefusalText, cause, isTlsError: true))),
 
             // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
             KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
@@ -75,6 +84,7 @@ internal sealed class Endpoint : IDisposable
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
+        var logins = Login?.Count ?? 0;
         try
         {
             using var call = start(this, new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken));
@@ -89,7 +99,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail);
+            Login?.ResetIfRejected(e.Status.Detail, logins);
             throw TranslateException(e);
         }
     }
@@ -98,6 +108,7 @@ internal sealed class Endpoint : IDisposable
     /// <exception cref="CallFailedException">The server returned an error, or the connection failed.</exception>
     public async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken)
     {
+        var logins = Login?.Count ?? 0;
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
@@ -106,7 +117,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail);
+            Login?.ResetIfRejected(e.Status.Detail, logins);
             throw TranslateException(e);
         }
     }
@@ -116,6 +127,7 @@ internal sealed class Endpoint : IDisposable
     public async Task StreamAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
+        var logins = Login?.Count ?? 0;
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
@@ -125,7 +137,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail);
+            Login?.ResetIfRejected(e.Status.Detail, logins);
             throw TranslateException(e);
         }
     }
@@ -134,10 +146,12 @@ internal sealed class Endpoint : IDisposable
 
     public CallFailedException TranslateException(RpcException e) => e.Status switch
     {
+        { DebugException: LoginInterruptedException { InnerException: RpcException login } } => TranslateLoginFailure(login),
         { DebugException: { } error } => FindConnectFailure(error) is { } cause
             ? new(CallFailure.NotSent, cause.Message, e) { Address = Address, IsTlsError = cause.IsTlsError }
             : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
-        { StatusCode: StatusCode.Unavailable } status when NotTakenMessages.Contains(status.Detail) =>
+        { StatusCode: StatusCode.Unavailable } status
+            when NotTakenMessages.Contains(status.Detail) || status.Detail.StartsWith(TryAgainPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.NotTaken, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } status => CreateException(CallFailure.Unavailable, GetMessage(status), e),
 
@@ -145,7 +159,16 @@ internal sealed class Endpoint : IDisposable
         { StatusCode: StatusCode.Cancelled } status => CreateException(CallFailure.AnswerLost, GetMessage(status), e),
         { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(ActorQuorumPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
+        var status when UnknownOutcomePrefixes.Any(prefix => status.Detail.StartsWith(prefix, StringComparison.Ordinal)) =>
+            CreateException(CallFailure.Unavailable, status.Detail, e),
         var status => CreateException(CallFailure.Refused, GetMessage(status), e),
+    };
+
+    /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
+    private CallFailedException TranslateLoginFailure(RpcException e) => TranslateException(e) switch
+    {
+        { Failure: CallFailure.NotSent or CallFailure.NotTaken } failure => failure,
+        var failure => CreateException(CallFailure.NotSent, $"the login failed: {failure.Message}", e),
     };
 
     private CallFailedException CreateException(CallFailure failure, string message, RpcException e) =>
@@ -189,15 +212,13 @@ internal sealed class Endpoint : IDisposable
         for (; e is not null; e = e.InnerException)
         {
             if (e is NotConnectedException found) return found;
-            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }
-                || e.Message.StartsWith(NotEstablished, StringComparison.Ordinal))
-                return new(RefusalText, e, isTlsError: true);
+            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }) return new(RefusalText, e, isTlsError: true);
         }
 
         return null;
     }
 
-    private sealed class NotConnectedException(string message, Exception cause, bool isTlsError) : IOException(message, cause)
+    private sealed class NotConnectedException(string message, Exception? cause, bool isTlsError) : IOException(message, cause)
     {
         public bool IsTlsError => isTlsError;
     }

@@ -75,7 +75,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
             try
             {
-                var answer = await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
+                var answer = await SendAsync(endpoint).ConfigureAwait(false);
                 MarkResponsive(endpoint);
                 return answer;
             }
@@ -93,6 +93,19 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         }
 
         throw refusal ?? Combine(failures);
+
+        async Task<T> SendAsync(Endpoint endpoint)
+        {
+            try
+            {
+                return await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
+            }
+            catch (CallFailedException e) when (hasLogin && Login.IsRejection(e.Message))
+            {
+                // The request had no effect, and the second attempt logs in again.
+                return await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
+            }
+        }
 
         TimeSpan Remaining() => timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
@@ -165,9 +178,9 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             Demote(endpoint);
             return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
         }
-        catch (CallFailedException)
+        catch (CallFailedException e)
         {
-            return (ProbeResult.Ready, null);
+            return (e.Failure == CallFailure.NotTaken ? ProbeResult.Leaderless : ProbeResult.Ready, null);
         }
         catch (OperationCanceledException)
         {

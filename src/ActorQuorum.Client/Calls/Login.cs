@@ -10,44 +10,97 @@ internal sealed class Login(string name, string password, TimeProvider time)
     // How long a token is cached. A node rejects a token that is over five minutes old, unless that node has seen it before.
     private static readonly TimeSpan s_tokenLifetime = TimeSpan.FromMinutes(4);
 
+    // A login has its own deadline, because it serves all waiting calls. Each call stops waiting at its own deadline.
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+
+    // Each endpoint has its own login in progress, so that a hung node does not block the calls to other nodes.
+    private readonly Dictionary<CallInvoker, Task<string?>> _pending = [];
     private volatile IssuedToken? _issued;
+    private long _count;
 
     /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
 
+    /// <summary>The number of successful logins.</summary>
+    public long Count => Interlocked.Read(ref _count);
+
+    private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
+
+    /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
+    public static bool IsRejection(string error) =>
+        error == AuthRefusal.BadToken.Error || error == AuthRefusal.OldCredentials.Error || error == AuthRefusal.NoUser.Error;
+
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
     /// <exception cref="RpcException">The login failed.</exception>
-    public async ValueTask<string?> GetTokenAsync(CallInvoker calls, CancellationToken cancellationToken)
+    public ValueTask<string?> GetTokenAsync(CallInvoker calls, CancellationToken cancellationToken)
     {
-        if (_issued is { } cached && time.GetElapsedTime(cached.Timestamp) < s_tokenLifetime) return cached.Text;
-        string? token;
-        try
+        if (Valid is { } cached) return new(cached.Text);
+        lock (_gate)
         {
-            var request = new AuthenticateRequest { Name = name, Password = password };
-            using var call = calls.AsyncUnaryCall(
-                EtcdMethods.Authenticate, null, new CallOptions(cancellationToken: cancellationToken), request);
-            token = (await call.ConfigureAwait(false)).Token;
+            if (Valid is { } fresh) return new(fresh.Text);
+            if (!_pending.TryGetValue(calls, out var login))
+                _pending[calls] = login = Task.Run(() => LogInAsync(calls), CancellationToken.None);
+            return new(login.WaitAsync(cancellationToken));
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
-        {
-            token = null;
-        }
-
-        _issued = new(token, time.GetTimestamp());
-        return token;
     }
 
     /// <summary>Discards the cached token and returns true if the error means that the client must log in again.</summary>
-    public bool ResetIfRejected(string error)
+    /// <param name="error">The error of a call.</param>
+    /// <param name="countAtStart"><see cref="Count"/> when the call began. The token of a later login is kept.</param>
+    public bool ResetIfRejected(string error, long countAtStart = long.MaxValue)
     {
-        var isRejected = error == AuthRefusal.BadToken.Error || error == AuthRefusal.OldCredentials.Error
-            || error == AuthRefusal.NoUser.Error;
-        if (isRejected) _issued = null;
-        return isRejected;
+        if (!IsRejection(error)) return false;
+        lock (_gate)
+            if (Count <= countAtStart)
+                _issued = null;
+        return true;
+    }
+
+    private async Task<string?> LogInAsync(CallInvoker calls)
+    {
+        try
+        {
+            var token = await AuthenticateAsync(calls).ConfigureAwait(false);
+            lock (_gate)
+            {
+                _issued = new(token, time.GetTimestamp());
+                Interlocked.Increment(ref _count);
+            }
+
+            return token;
+        }
+        finally
+        {
+            lock (_gate) _pending.Remove(calls);
+        }
+    }
+
+    private async Task<string?> AuthenticateAsync(CallInvoker calls)
+    {
+        try
+        {
+            var request = new AuthenticateRequest { Name = name, Password = password };
+            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new(deadline: DateTime.UtcNow + s_timeout), request);
+            return (await call.ConfigureAwait(false)).Token;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
+        {
+            return null;
+        }
+        catch (RpcException e) when (e.Status.DebugException is not null
+            || e.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled or StatusCode.DeadlineExceeded or StatusCode.Internal)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, e.Status.Detail, new LoginInterruptedException(e)));
+        }
     }
 
     private sealed record IssuedToken(string? Text, long Timestamp);
 }
+
+/// <summary>Marks a call that was never sent, because its login failed for a temporary reason.</summary>
+internal sealed class LoginInterruptedException(RpcException cause) : Exception(cause.Status.Detail, cause);
 
 /// <summary>Logs in before the first call to an endpoint, and adds the token to each call.</summary>
 internal sealed class LoginHandler(Login login, HttpMessageHandler inner) : DelegatingHandler(inner)

@@ -48,7 +48,9 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 
                 hasRetriedLogin = false;
                 if (response.Events.Count > 0) yield return response;
-                if (!response.Created) request.StartRevision = GetNextRevision(response);
+
+                // Nodes of earlier releases can report progress for a revision before the last event.
+                if (!response.Created) request.StartRevision = Math.Max(request.StartRevision, GetNextRevision(response));
             }
 
             sinceLost ??= Stopwatch.StartNew();

@@ -11,6 +11,7 @@ internal sealed class HangingServer : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _accepting;
     private volatile bool _hangs;
+    private volatile bool _dropsResponses;
 
     public HangingServer(string server)
     {
@@ -23,9 +24,15 @@ internal sealed class HangingServer : IAsyncDisposable
 
     public void Hang() => _hangs = true;
 
+    /// <summary>Forwards only the data from the client.</summary>
+    public void DropResponses() => _dropsResponses = true;
+
+    /// <summary>Closes all connections.</summary>
+    public Task StopAsync() => _stop.CancelAsync();
+
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync();
+        await StopAsync();
         await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _listener.Dispose();
         _stop.Dispose();
@@ -50,14 +57,16 @@ internal sealed class HangingServer : IAsyncDisposable
         using (client)
         {
             await server.ConnectAsync(_server, _stop.Token);
-            await Task.WhenAny(CopyAsync(client.GetStream(), server.GetStream()), CopyAsync(server.GetStream(), client.GetStream()));
+            await Task.WhenAny(
+                CopyAsync(client.GetStream(), server.GetStream(), isResponse: false),
+                CopyAsync(server.GetStream(), client.GetStream(), isResponse: true));
         }
     }
 
-    private async Task CopyAsync(NetworkStream from, NetworkStream to)
+    private async Task CopyAsync(NetworkStream from, NetworkStream to, bool isResponse)
     {
         var buffer = new byte[16 * 1024];
         while (await from.ReadAsync(buffer, _stop.Token) is > 0 and var count)
-            if (!_hangs) await to.WriteAsync(buffer.AsMemory(0, count), _stop.Token);
+            if (!_hangs && !(isResponse && _dropsResponses)) await to.WriteAsync(buffer.AsMemory(0, count), _stop.Token);
     }
 }

@@ -1,4 +1,3 @@
-using ActorQuorum.Cli;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
@@ -39,7 +38,6 @@ public sealed class LoginTests
         await etcd.PutAsync(put);
         await EnableAuthAsync(etcd);
 
-        await Should.ThrowAsync<CommandFailedException>(() => etcd.PutAsync(put));
         await etcd.PutAsync(put);
     }
 

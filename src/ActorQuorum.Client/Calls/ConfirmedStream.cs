@@ -1,0 +1,108 @@
+using System.Buffers.Binary;
+
+namespace ActorQuorum.Client.Calls;
+
+/// <summary>
+/// A new HTTP/2 connection whose first write, the client's preface, completes only when the server has responded. .NET would otherwise
+/// send requests immediately, and a server that rejects the connection would look like one that executed a write and lost the response.
+/// </summary>
+/// <param name="inner">The connection, after the TLS handshake if there is one.</param>
+/// <param name="maxWait">When to send requests anyway. Some proxies respond only after the first request.</param>
+/// <param name="createRefusal">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
+internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Func<Exception?, IOException> createRefusal) : Stream
+{
+    // RFC 9113 §4.1: a frame header starts with three bytes for the length and one for the type.
+    private const int FrameHeaderBytes = 9;
+    private const int TypeOffset = 3;
+    private const byte SettingsFrame = 4;
+    private const byte GoAwayFrame = 7;
+    private const int MaxFirstBytes = 256;
+
+    private readonly Task<ReadOnlyMemory<byte>> _firstRead = ReadFirstAsync(inner);
+    private int _replayedBytes;
+    private bool _isReplayed;
+    private bool _hasWritten;
+
+    public override bool CanRead => true;
+
+    public override bool CanWrite => true;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _isReplayed ? inner.ReadAsync(buffer, cancellationToken) : ReplayAsync(buffer, cancellationToken);
+
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _hasWritten ? inner.WriteAsync(buffer, cancellationToken) : WritePrefaceAsync(buffer, cancellationToken);
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
+
+    public override void Flush() => inner.Flush();
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing) inner.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadFirstAsync(Stream stream)
+    {
+        var bytes = new byte[MaxFirstBytes];
+        return bytes.AsMemory(0, await stream.ReadAtLeastAsync(bytes, FrameHeaderBytes, throwOnEndOfStream: false).ConfigureAwait(false));
+    }
+
+    /// <summary>A server begins with SETTINGS. A TLS node follows them with GOAWAY if the client uses plaintext.</summary>
+    private static bool IsAccepted(ReadOnlySpan<byte> response)
+    {
+        if (response.Length < FrameHeaderBytes || response[TypeOffset] != SettingsFrame) return false;
+        var nextType = FrameHeaderBytes + (int)(BinaryPrimitives.ReadUInt32BigEndian(response) >> 8) + TypeOffset;
+        return nextType >= response.Length || response[nextType] != GoAwayFrame;
+    }
+
+    private async ValueTask<int> ReplayAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        var rest = (await _firstRead.WaitAsync(cancellationToken).ConfigureAwait(false))[_replayedBytes..];
+        var count = Math.Min(rest.Length, buffer.Length);
+        rest[..count].CopyTo(buffer);
+        _replayedBytes += count;
+        _isReplayed = count == rest.Length;
+        return count;
+    }
+
+    private async ValueTask WritePrefaceAsync(ReadOnlyMemory<byte> preface, CancellationToken cancellationToken)
+    {
+        _hasWritten = true;
+        ReadOnlyMemory<byte> response;
+        try
+        {
+            await inner.WriteAsync(preface, cancellationToken).ConfigureAwait(false);
+            response = await _firstRead.WaitAsync(maxWait, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return;
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            throw createRefusal(e);
+        }
+
+        if (!IsAccepted(response.Span)) throw createRefusal(null);
+    }
+}

@@ -1,0 +1,100 @@
+using ActorQuorum.Client;
+using ActorQuorum.Server.Tests.Auth;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+/// <summary>A write fails with <see cref="QuorumError.NoLeader"/> only if it had no effect.</summary>
+public sealed class ClientErrorTests
+{
+    [Fact]
+    public async Task The_outcome_of_a_write_is_unknown_if_a_new_connection_loses_all_responses()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        await using var proxy = new HangingServer(rig.Server.Address);
+        proxy.DropResponses();
+        using var client = Connect(proxy.Address);
+
+        var put = client.Store.PutAsync("a", "1");
+        await Eventually.ShouldBeAsync(() => rig.Node.Status.Revision == 2, "the write has taken effect");
+        await proxy.StopAsync();
+
+        (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.OutcomeUnknown);
+    }
+
+    [Fact]
+    public async Task The_outcome_of_a_write_is_unknown_after_an_internal_error()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        rig.Node.Failure = new InvalidOperationException("on purpose");
+        using var client = Connect(rig.Server.Address);
+        (await GetErrorAsync(client.Store.PutAsync("a", "1"))).Error.ShouldBe(QuorumError.OutcomeUnknown);
+    }
+
+    [Fact]
+    public async Task A_write_is_safe_to_retry_if_its_login_was_interrupted()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        await using var proxy = new HangingServer(rig.Server.Address);
+        rig.Node.BlocksLinearizableQueries = true;
+        using var client = Connect(proxy.Address, "root");
+
+        var put = client.Store.PutAsync("a", "1");
+        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the login has arrived");
+        await proxy.StopAsync();
+
+        (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.NoLeader);
+    }
+
+    [Fact]
+    public async Task Concurrent_requests_share_one_login()
+    {
+        const int Gets = 100;
+        await using var rig = await ServerRig.OpenAsync();
+        await rig.Node.EnableAuthAsync();
+        using var client = Connect(rig.Server.Address, "root");
+        var before = rig.Node.Requests;
+
+        await Task.WhenAll(Enumerable.Range(0, Gets).Select(_ => client.Store.GetAsync("a"))).InTime();
+
+        (rig.Node.Requests - before).ShouldBe(Gets + 1, "a login makes one query");
+    }
+
+    [Fact]
+    public async Task Concurrent_writes_with_a_rejected_token_succeed_after_one_new_login()
+    {
+        const int Puts = 50;
+        await using var rig = await ServerRig.OpenAsync();
+        await rig.Node.EnableAuthAsync();
+        using var client = Connect(rig.Server.Address, "root");
+        await client.Store.GetAsync("a").InTime();
+        await rig.Node.SetPasswordAsync(TestUsers.Root.Password);
+        var before = rig.Node.Requests;
+
+        await Task.WhenAll(Enumerable.Range(0, Puts).Select(_ => client.Store.PutAsync("a", "1"))).InTime();
+
+        (rig.Node.Requests - before).ShouldBe(Puts + 1, "a login makes one query");
+    }
+
+    [Fact]
+    public async Task A_request_does_not_wait_for_a_login_at_a_node_that_hangs()
+    {
+        await using var hung = await ServerRig.OpenAsync();
+        await using var healthy = await ServerRig.OpenAsync();
+        hung.Node.BlocksRequests = true;
+        using var client = new QuorumClient(new QuorumClientOptions
+        {
+            Endpoints = [hung.Server.Address, healthy.Server.Address], User = "root", RequestTimeout = TimeSpan.FromSeconds(30),
+        });
+
+        await Task.WhenAll(client.Store.PutAsync("a", "1"), client.Store.PutAsync("b", "1")).InTime();
+
+        hung.Node.BlockedCount.ShouldBeLessThanOrEqualTo(1);
+    }
+
+    private static QuorumClient Connect(string address, string? user = null) => new(new QuorumClientOptions
+    {
+        Endpoints = [address], User = user, Password = TestUsers.Root.Password, RequestTimeout = Eventually.Deadline,
+    });
+
+    private static Task<QuorumException> GetErrorAsync(Task call) => Should.ThrowAsync<QuorumException>(() => call.InTime());
+}
