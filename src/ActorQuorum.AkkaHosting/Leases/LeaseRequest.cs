@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Akka.Coordination;
@@ -11,7 +12,7 @@ namespace ActorQuorum.AkkaHosting.Leases;
 /// </summary>
 /// <param name="locks">The locks of the actor system.</param>
 /// <param name="name">The name of the lock.</param>
-/// <param name="timeout">How long to retry while the quorum does not answer.</param>
+/// <param name="timeout">How long to retry while the quorum does not answer, or does not grant a free lock.</param>
 /// <param name="log">Logs why the quorum refuses the request, or null.</param>
 internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan timeout, ILoggingAdapter? log = null)
 {
@@ -30,11 +31,13 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     // Two are required, because the term can change before the timers are reset.
     private const int RequiredRenewals = 2;
 
-    private bool _hasWarned;
+    private long? _refusedSince;
+    private long? _freeSince;
+    private QuorumException? _refusal;
 
     /// <summary>Acquires the lock.</summary>
     /// <returns>The lock, or null if another process holds it or the request was cancelled.</returns>
-    /// <exception cref="LeaseTimeoutException">The quorum did not answer in time. The lock is not held.</exception>
+    /// <exception cref="LeaseTimeoutException">The quorum did not answer or grant the lock in time. The lock is not held.</exception>
     public async Task<QuorumLock?> RunAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -66,10 +69,11 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (QuorumException error) when (error.Error is QuorumError.NoSpace or QuorumError.Refused or QuorumError.NotAMember)
             {
-                if (!_hasWarned)
+                if (_refusedSince is null)
                     log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
-                _hasWarned = true;
-                await Task.Delay(s_refusedPause, cancellationToken).ConfigureAwait(false);
+                _refusedSince ??= Stopwatch.GetTimestamp();
+                _refusal = error;
+                await PauseAsync(s_refusedPause, _refusedSince, cancellationToken).ConfigureAwait(false);
             }
             catch (QuorumException)
             {
@@ -89,7 +93,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         var (term, renewals) = (locks.Term, 0);
         while (true)
         {
-            await Task.Delay(s_renewalPause, cancellationToken).ConfigureAwait(false);
+            // Reads can succeed while writes fail, so the time during which the lock stays free has a limit too.
+            _freeSince = previousHolder is null ? _freeSince ?? Stopwatch.GetTimestamp() : null;
+            await PauseAsync(s_renewalPause, _freeSince, cancellationToken).ConfigureAwait(false);
             var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
             if (holder is null && previousHolder is null) return false;
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
@@ -98,6 +104,16 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
                 return true;
             previousHolder = holder;
         }
+    }
+
+    /// <summary>Waits, but throws as soon as the timeout has passed since <paramref name="failingSince"/>.</summary>
+    private async Task PauseAsync(TimeSpan pause, long? failingSince, CancellationToken cancellationToken)
+    {
+        var remaining = failingSince is { } start ? timeout - Stopwatch.GetElapsedTime(start) : TimeSpan.MaxValue;
+        if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, cancellationToken).ConfigureAwait(false);
+        if (remaining > pause) return;
+        var message = $"the quorum did not grant the lease {Uri.UnescapeDataString(name)} within {timeout.TotalSeconds} s";
+        throw _refusal is { } cause ? new LeaseTimeoutException($"{message}: {cause.Message}", cause) : new LeaseTimeoutException(message);
     }
 
     private async Task<LeaseStatus?> FindHolderAsync(CancellationToken cancellationToken)

@@ -25,7 +25,7 @@ public sealed class LeaseRequestTests
             for (var i = 0; i < 5; i++)
             {
                 // The request is denied if another holder keeps the lock long enough to renew its lease.
-                if (await new LeaseRequest(locks, "sbr", TimeSpan.FromSeconds(5)).RunAsync(default) is not { } held) continue;
+                if (await new LeaseRequest(locks, "sbr", Eventually.Deadline).RunAsync(default) is not { } held) continue;
                 runs.Begin($"{seed}");
                 await Task.Yield();
                 runs.End($"{seed}");

@@ -1,0 +1,22 @@
+using ActorQuorum.Capabilities;
+using ActorQuorum.KeyValues.Watches;
+
+namespace ActorQuorum.AkkaHosting.Tests.Harness;
+
+/// <summary>A node that answers reads. It fails every write with the given error, or never answers it if the error is null.</summary>
+internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error) : IQuorumNode, IWatchedNode
+{
+    public NodeStatus Status => node.Status;
+
+    public Task Completion => node.Completion;
+
+    WatchHub IWatchedNode.Watches => ((IWatchedNode)node).Watches;
+
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => error is null
+        ? new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken)
+        : Task.FromException<CommandResult>(new QuorumException(error.Value, "the write failed"));
+
+    public Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
+        node.QueryAsync(query, consistency, cancellationToken);
+}
