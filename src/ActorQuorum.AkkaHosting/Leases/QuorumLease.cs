@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.AkkaHosting.Leases;
+using ActorQuorum.AkkaHosting.Membership;
 using ActorQuorum.Locks;
 using Akka.Actor;
 using Akka.Coordination;
@@ -12,7 +13,8 @@ namespace ActorQuorum.AkkaHosting;
 /// </summary>
 /// <remarks>
 /// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its
-/// old leases expire.
+/// old leases expire. The lease of the split-brain resolver also records the unreachable members in the store, and never goes to a
+/// recorded member (docs/guides/protect-an-akka-cluster.md).
 /// </remarks>
 #pragma warning disable CA1001 // Akka.Coordination does not dispose leases, and the fields hold only memory.
 public sealed class QuorumLease : Lease
@@ -23,6 +25,7 @@ public sealed class QuorumLease : Lease
 
     private readonly ExtendedActorSystem _system;
     private readonly string _lockName;
+    private readonly ResolverDecision? _decision;
     private readonly SemaphoreSlim _gate = new(1);
     private CancellationTokenSource _release = new();
     private Action<Exception> _onLost = static _ => { };
@@ -37,9 +40,9 @@ public sealed class QuorumLease : Lease
     {
         ArgumentNullException.ThrowIfNull(settings);
         _system = system;
-
-        // Escape slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".
-        _lockName = settings.LeaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        _lockName = GetLockName(settings.LeaseName);
+        if (settings.LeaseName == ResolverSettings.FindLeaseName(system))
+            _decision = new(ClusterMembership.For(system), settings.TimeoutSettings.OperationTimeout);
     }
 
     /// <inheritdoc/>
@@ -53,7 +56,7 @@ public sealed class QuorumLease : Lease
     /// <returns>
     /// True if this instance holds the lease. False if another owner holds it, or if <see cref="Release"/> was called in the meantime.
     /// </returns>
-    /// <exception cref="LeaseException">The quorum did not answer in time. The lease is not held.</exception>
+    /// <exception cref="LeaseException">The quorum did not answer in time, or its store is full. The lease is not held.</exception>
     public override Task<bool> Acquire(Action<Exception> leaseLostCallback)
     {
         var release = Volatile.Read(ref _release).Token;
@@ -78,7 +81,11 @@ public sealed class QuorumLease : Lease
     }
 
     /// <inheritdoc/>
-    public override bool CheckLease() => _heldLock is { IsHeld: true };
+    public override bool CheckLease() => (_decision?.CheckRecorded() ?? true) && _heldLock is { IsHeld: true };
+
+    /// <summary>Escapes slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".</summary>
+    internal static string GetLockName(string leaseName) =>
+        leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 
     private async Task<bool> AcquireAsync(Action<Exception> onLost, Task gateEntered, CancellationToken release)
     {
@@ -86,16 +93,10 @@ public sealed class QuorumLease : Lease
         try
         {
             if (release.IsCancellationRequested) return false;
-            if (!CheckLease())
-            {
-                var locks = SystemLocks.GetOrCreate(_system, Settings.TimeoutSettings.HeartbeatTimeout);
-                var request = new LeaseRequest(locks, _lockName, Settings.TimeoutSettings.OperationTimeout, _system.Log);
-                var heldLock = await request.RunAsync(release).ConfigureAwait(false);
-                if (heldLock is null) return false;
-                _heldLock = heldLock;
-                heldLock.Lost.UnsafeRegister(_ => _ = ReportLossAsync(heldLock), null);
-            }
-
+            var isAcquired = _decision is null
+                ? await AcquireLockAsync(release).ConfigureAwait(false) is not null
+                : await DecideAsync(_decision, release).ConfigureAwait(false);
+            if (!isAcquired) return false;
             (_onLost, _acquiredAt) = (onLost, Stopwatch.GetTimestamp());
             return true;
         }
@@ -103,6 +104,39 @@ public sealed class QuorumLease : Lease
         {
             _gate.Release();
         }
+    }
+
+    private async Task<QuorumLock?> AcquireLockAsync(CancellationToken release)
+    {
+        if (_heldLock is { IsHeld: true } current) return current;
+        var locks = SystemLocks.GetOrCreate(_system, Settings.TimeoutSettings.HeartbeatTimeout);
+        var request = new LeaseRequest(locks, _lockName, Settings.TimeoutSettings.OperationTimeout, _system.Log);
+        var heldLock = await request.RunAsync(release).ConfigureAwait(false);
+        if (heldLock is null) return null;
+        _heldLock = heldLock;
+        heldLock.Lost.UnsafeRegister(_ => _ = ReportLossAsync(heldLock), null);
+        return heldLock;
+    }
+
+    private async Task<bool> DecideAsync(ResolverDecision decision, CancellationToken release)
+    {
+        var isAcquired = false;
+        try
+        {
+            isAcquired = await decision.AcquireAsync(() => AcquireLockAsync(release), release).ConfigureAwait(false);
+        }
+        finally
+        {
+            // A refused resolver never releases its lease. Release it in the background, because the quorum may not answer.
+            if (!isAcquired && _heldLock is { } heldLock)
+            {
+                _heldLock = null;
+                _ = heldLock.DisposeAsync().AsTask();
+            }
+        }
+
+        if (!isAcquired) await decision.DelayRefusalAsync(release).ConfigureAwait(false);
+        return isAcquired;
     }
 
     private async Task ReportLossAsync(QuorumLock lostLock)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
+using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Remote;
 using Akka.Remote.Hosting;
@@ -62,6 +63,13 @@ internal sealed class ShopNode : IAsyncDisposable
     public Address[] Members =>
         [.. Cluster.State.Members.Where(member => member.Status == MemberStatus.Up).Select(member => member.Address)];
 
+    /// <summary>Returns the lease object that Akka.Cluster uses under this name.</summary>
+    public Lease GetLease(string name) => LeaseProvider.Get(System)
+        .GetLease(name, new QuorumLeaseOptions().ConfigPath, $"shop@{Cluster.SelfAddress.Host}:{Cluster.SelfAddress.Port}");
+
+    public bool CannotReach(ShopNode other) =>
+        Cluster.State.Unreachable.Any(member => member.UniqueAddress == other.Cluster.SelfUniqueAddress);
+
     /// <summary>Drops all packets between two groups of nodes.</summary>
     public static Task PartitionAsync(IReadOnlyList<ShopNode> some, IReadOnlyList<ShopNode> others) => Task.WhenAll(
         some.SelectMany(one => others.SelectMany(other => new[] { one.DropAsync(other), other.DropAsync(one) })));
@@ -74,7 +82,7 @@ internal sealed class ShopNode : IAsyncDisposable
         _host.Dispose();
     }
 
-    private static async Task<ShopNode> StartAsync(
+    public static async Task<ShopNode> StartAsync(
         QuorumNode quorum, Action<AkkaConfigurationBuilder> configure, Action<ClusterOptions>? cluster)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);

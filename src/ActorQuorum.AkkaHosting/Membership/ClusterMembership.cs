@@ -1,0 +1,131 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Membership;
+
+/// <summary>
+/// Tracks whether an actor system still belongs to its Akka.Cluster. If the split-brain resolver uses the quorum's lease, this class also
+/// records removed members in the store, and downs this member once it is recorded there.
+/// </summary>
+#pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
+internal sealed class ClusterMembership : IExtension
+#pragma warning restore CA1001
+{
+    private const int MaxUnrecorded = 10_000;
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_checkTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly ExtendedActorSystem _system;
+    private readonly Lazy<RemovalRecord>? _record;
+    private readonly ConcurrentDictionary<UniqueAddress, bool> _unrecorded = new();
+    private readonly CancellationTokenSource _removed = new();
+    private int _hasLoggedRemoval;
+
+    private ClusterMembership(ExtendedActorSystem system)
+    {
+        _system = system;
+
+        // The key shares the lock's prefix, so that the same permission covers both. It must not start with "LOCK/", the lock's queue.
+        if (ResolverSettings.FindLeaseName(system) is { } leaseName)
+        {
+            _record = new(
+                () => new(QuorumSetup.GetStore(system), $"{QuorumLease.GetLockName(leaseName)}-removed", GetId(Cluster.SelfUniqueAddress)),
+                LazyThreadSafetyMode.PublicationOnly);
+        }
+
+        // The resolver creates its lease while the cluster extension starts, so this thread must not wait for that extension.
+        if (system.Settings.HasCluster) _ = Task.Run(RunAsync);
+    }
+
+    /// <summary>Cancelled when this member is downed or removed. It is never cancelled in a system without Akka.Cluster.</summary>
+    public CancellationToken Removed => _removed.Token;
+
+    public Cluster Cluster => Cluster.Get(_system);
+
+    public static ClusterMembership For(ActorSystem system) => system.WithExtension<ClusterMembership, Provider>();
+
+    /// <summary>Whether the member was in the store's list when this system last read it.</summary>
+    public bool IsRecorded(UniqueAddress member) => _record is { IsValueCreated: true } && _record.Value.Known.Contains(GetId(member));
+
+    /// <summary>Checks the store for this member's removal.</summary>
+    /// <returns>False if this member was removed.</returns>
+    /// <exception cref="QuorumException">The store did not answer.</exception>
+    public Task<bool> IsMemberAsync(CancellationToken cancellationToken) => TryRecordAsync([], cancellationToken);
+
+    /// <summary>Records the removal of other members, unless this member was removed first.</summary>
+    /// <returns>False if this member was removed.</returns>
+    /// <exception cref="QuorumException">The store did not answer. Retrying is safe.</exception>
+    public async Task<bool> TryRecordAsync(IEnumerable<UniqueAddress> members, CancellationToken cancellationToken)
+    {
+        if (_record is null) return !Removed.IsCancellationRequested;
+
+        // A resolver that downs all members affects only its own side of a partition. So a downed member must not record others.
+        string[] ids = Removed.IsCancellationRequested ? [] : [.. members.Select(GetId)];
+        if (!await _record.Value.TryAddAsync(ids, cancellationToken).ConfigureAwait(false)) DownSelf();
+        return !Removed.IsCancellationRequested;
+    }
+
+    /// <summary>Records a member's removal with the next periodic check.</summary>
+    public void RecordLater(UniqueAddress member)
+    {
+        if (_record is not null && _unrecorded.Count < MaxUnrecorded) _unrecorded[member] = true;
+    }
+
+    public void MarkRemoved() => _ = _removed.CancelAsync();
+
+    /// <summary>The id includes the system's uid, so a process that restarts on the same port is a different member.</summary>
+    private static string GetId(UniqueAddress member) =>
+        string.Create(CultureInfo.InvariantCulture, $"{member.Address.Host}:{member.Address.Port}#{member.Uid}");
+
+    private async Task RunAsync()
+    {
+        _system.SystemActorOf(Props.Create(() => new RemovalListener(this)).WithDeploy(Deploy.Local), "quorum-removal-listener");
+        while (_record is not null && !Cluster.IsTerminated)
+        {
+            await CheckAsync().ConfigureAwait(false);
+            await Task.Delay(s_checkInterval).ConfigureAwait(false);
+        }
+    }
+
+    private async Task CheckAsync()
+    {
+        using var timeout = new CancellationTokenSource(s_checkTimeout);
+        try
+        {
+            var members = _unrecorded.Keys;
+            await TryRecordAsync(members, timeout.Token).ConfigureAwait(false);
+            foreach (var member in members) _unrecorded.TryRemove(member, out _);
+        }
+        catch (Exception error) when (error is QuorumException or OperationCanceledException or InvalidOperationException)
+        {
+            _system.Log.Debug("Could not check the removed members in the quorum, retrying: {0}", error.Message);
+        }
+    }
+
+    private void DownSelf()
+    {
+        MarkRemoved();
+        var cluster = Cluster;
+        if (cluster.IsTerminated) return;
+        if (Interlocked.Exchange(ref _hasLoggedRemoval, 1) == 0)
+            _system.Log.Error("The Akka.Cluster has removed {0}, so it is shutting down. Restart it to join again", cluster.SelfAddress);
+
+        // The surviving side may not know the members that are still joining. They must not stay behind as a second cluster.
+        var state = cluster.State;
+        foreach (var member in state.Members.Where(member => member.UniqueAddress != cluster.SelfUniqueAddress))
+        {
+            var isJoiningHere = member.Status is MemberStatus.Joining or MemberStatus.WeaklyUp && !state.Unreachable.Contains(member);
+            if (isJoiningHere || IsRecorded(member.UniqueAddress)) cluster.Down(member.Address);
+        }
+
+        cluster.Down(cluster.SelfAddress);
+    }
+
+    private sealed class Provider : ExtensionIdProvider<ClusterMembership>
+    {
+        public override ClusterMembership CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

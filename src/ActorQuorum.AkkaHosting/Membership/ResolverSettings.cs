@@ -1,0 +1,22 @@
+using Akka.Actor;
+
+namespace ActorQuorum.AkkaHosting.Membership;
+
+/// <summary>Reads the settings of Akka.Cluster's split-brain resolver.</summary>
+internal static class ResolverSettings
+{
+    private const string Section = "akka.cluster.split-brain-resolver";
+
+    /// <summary>Returns the name of the resolver's lease, or null if the resolver does not use a <see cref="QuorumLease"/>.</summary>
+    public static string? FindLeaseName(ActorSystem system)
+    {
+        var config = system.Settings.Config;
+        if (!system.Settings.HasCluster
+            || !string.Equals(config.GetString($"{Section}.active-strategy"), "lease-majority", StringComparison.OrdinalIgnoreCase)
+            || config.GetString($"{Section}.lease-majority.lease-implementation") is not { Length: > 0 } path
+            || config.GetString($"{path}.lease-class") is not { Length: > 0 } leaseClass
+            || Type.GetType(leaseClass) != typeof(QuorumLease))
+            return null;
+        return config.GetString($"{Section}.lease-majority.lease-name")?.Trim() is { Length: > 0 } name ? name : $"{system.Name}-akka-sbr";
+    }
+}
