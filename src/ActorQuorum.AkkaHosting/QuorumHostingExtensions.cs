@@ -71,9 +71,9 @@ public static class QuorumHostingExtensions
     /// crashes, the new leader starts the actor in about a second. The node must be embedded in this process.
     /// </summary>
     /// <remarks>
-    /// The actor is stopped when its node loses leadership. A process that resumes after a pause may briefly keep running the old actor,
-    /// so send the fencing token to every system that the actor writes to. The proxy buffers up to 1000 messages while no singleton
-    /// is running.
+    /// The actor is stopped when its node loses leadership. A process that resumes after a pause can still finish the actor's current
+    /// message, so send the fencing token to every system that the actor writes to. The proxy buffers up to 1000 messages while no
+    /// singleton is running.
     /// </remarks>
     /// <typeparam name="TKey">The key of the proxy in the actor registry.</typeparam>
     /// <param name="builder">The builder.</param>
@@ -89,7 +89,8 @@ public static class QuorumHostingExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(props);
         return builder.WithActors((system, registry, resolver) =>
-            registry.Register<TKey>(QuorumSingleton.Start(system, name, token => props(system, registry, resolver, token))));
+            registry.Register<TKey>(
+                QuorumSingleton.Start(system, name, token => props(system, registry, resolver, token), TimeProvider.System)));
     }
 
     /// <summary>Adds a health check that passes while the node can reach a leader and has caught up with the log.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.AkkaHosting.Gates;
 using ActorQuorum.AkkaHosting.Leases;
 using ActorQuorum.AkkaHosting.Membership;
 using ActorQuorum.Locks;
@@ -31,6 +32,7 @@ public sealed class QuorumLease : Lease
     private Action<Exception> _onLost = static _ => { };
     private long _acquiredAt;
     private volatile QuorumLock? _heldLock;
+    private LeaseGate? _messageGate;
 
     /// <summary>Creates the lease. Akka.Coordination calls this.</summary>
     /// <param name="settings">The name, the owner and the time limits.</param>
@@ -60,12 +62,13 @@ public sealed class QuorumLease : Lease
     public override Task<bool> Acquire(Action<Exception> leaseLostCallback)
     {
         var release = Volatile.Read(ref _release).Token;
+        var owner = LeaseGate.FindOwner();
 
         // Start waiting for the semaphore before Task.Run, so that Acquire and Release calls run in the order in which they were made.
         var gateEntered = _gate.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.
-        return Task.Run(() => AcquireAsync(leaseLostCallback, gateEntered, release));
+        return Task.Run(() => AcquireAsync(leaseLostCallback, owner, gateEntered, release));
     }
 
     /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
@@ -87,7 +90,7 @@ public sealed class QuorumLease : Lease
     internal static string GetLockName(string leaseName) =>
         leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 
-    private async Task<bool> AcquireAsync(Action<Exception> onLost, Task gateEntered, CancellationToken release)
+    private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task gateEntered, CancellationToken release)
     {
         await gateEntered.ConfigureAwait(false);
         try
@@ -97,6 +100,12 @@ public sealed class QuorumLease : Lease
                 ? await AcquireLockAsync(release).ConfigureAwait(false) is not null
                 : await DecideAsync(_decision, release).ConfigureAwait(false);
             if (!isAcquired) return false;
+            if (owner is not null)
+            {
+                _messageGate = new(_heldLock!, owner);
+                ActorGates.For(_system).Add(_messageGate.Owner.Path, _messageGate);
+            }
+
             (_onLost, _acquiredAt) = (onLost, Stopwatch.GetTimestamp());
             return true;
         }
@@ -155,8 +164,14 @@ public sealed class QuorumLease : Lease
         await gateEntered.ConfigureAwait(false);
         try
         {
+            if (_messageGate is { } messageGate)
+            {
+                messageGate.BeforeRelease();
+                ActorGates.For(_system).Remove(messageGate.Owner.Path, messageGate);
+            }
+
             var heldLock = _heldLock;
-            _heldLock = null;
+            (_heldLock, _messageGate) = (null, null);
             if (heldLock is null) return true;
             using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
             await heldLock.ReleaseAsync(timeout.Token).ConfigureAwait(false);

@@ -1,12 +1,13 @@
+using ActorQuorum.AkkaHosting.Gates;
+using ActorQuorum.AkkaHosting.Membership;
 using ActorQuorum.Stores;
-using Akka;
 using Akka.Actor;
 using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
 /// <summary>Runs an actor while this node is the leader, and publishes its path for the proxies.</summary>
-internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, string name, Func<long, Props> props)
+internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, string name, Func<long, Props> props, TimeProvider time)
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan s_restartPause = TimeSpan.FromSeconds(1);
@@ -15,7 +16,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     private readonly Bytes _key = SingletonLocation.GetKey(system.Name, name);
 
     /// <summary>Runs the singleton whenever this node is the leader, and returns a proxy for it.</summary>
-    public static IActorRef Start(ActorSystem system, string name, Func<long, Props> props)
+    public static IActorRef Start(ActorSystem system, string name, Func<long, Props> props, TimeProvider time)
     {
         var node = QuorumSetup.GetNode(system);
         var address = ((ExtendedActorSystem)system).Provider.DefaultAddress;
@@ -26,15 +27,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 + "call WithRemoting or WithClustering.");
         }
 
-        var singleton = new QuorumSingleton(system, node, name, props);
-        var stopping = new CancellationTokenSource();
-        var running = Task.Run(() => node.WhileLeadingAsync(singleton.LeadAsync, stopping.Token));
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, $"quorum-singleton-{name}", async () =>
-        {
-            await stopping.CancelAsync().ConfigureAwait(false);
-            await running.ConfigureAwait(false);
-            return Done.Instance;
-        });
+        SingletonHost.For(system).Add(new QuorumSingleton(system, node, name, props, time).LeadAsync);
         return system.ActorOf(Props.Create(() => new SingletonProxy(node, name)), $"{name}-proxy");
     }
 
@@ -44,7 +37,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         {
             try
             {
-                await RunAsync(role, leadershipToken).ConfigureAwait(false);
+                await RunBehindGateAsync(role, leadershipToken).ConfigureAwait(false);
                 if (leadershipToken.IsCancellationRequested) return;
             }
 #pragma warning disable CA1031 // A failing singleton must not stop the program.
@@ -58,9 +51,45 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         }
     }
 
-    private async Task RunAsync(NodeRole role, CancellationToken leadershipToken)
+    private async Task RunBehindGateAsync(NodeRole role, CancellationToken leadershipToken)
     {
-        var actor = system.ActorOf(props(role.Term), $"{name}-{role.Term}");
+        var gate = new LeadershipGate(node, role.Term, _key, time);
+        while (!await IsMemberAsync(leadershipToken).ConfigureAwait(false)
+            || !await gate.ConfirmAsync(leadershipToken).ConfigureAwait(false))
+            await Task.Delay(s_retryPause, leadershipToken).ConfigureAwait(false);
+
+        var path = ((ExtendedActorSystem)system).Guardian.Path / $"{name}-{role.Term}";
+        using var stopped = CancellationTokenSource.CreateLinkedTokenSource(leadershipToken);
+        var confirming = gate.KeepOpenAsync(stopped.Token);
+        ActorGates.For(system).Add(path, gate);
+        try
+        {
+            await RunAsync(role, path.Name, leadershipToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            ActorGates.For(system).Remove(path, gate);
+            await stopped.CancelAsync().ConfigureAwait(false);
+            await confirming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Asks the store, because a removed process can become the leader before its periodic check notices the removal.</summary>
+    private async Task<bool> IsMemberAsync(CancellationToken leadershipToken)
+    {
+        try
+        {
+            return await ClusterMembership.For(system).IsMemberAsync(leadershipToken).ConfigureAwait(false);
+        }
+        catch (QuorumException)
+        {
+            return false;
+        }
+    }
+
+    private async Task RunAsync(NodeRole role, string actorName, CancellationToken leadershipToken)
+    {
+        var actor = system.ActorOf(props(role.Term), actorName);
         Task stopped = actor.WatchAsync(CancellationToken.None);
         _log.Info("The singleton {0} is starting as {1}", name, actor.Path);
         long revision;

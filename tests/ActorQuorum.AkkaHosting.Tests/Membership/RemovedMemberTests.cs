@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
 using ActorQuorum.AkkaHosting.Tests.Harness;
+using ActorQuorum.Capabilities;
+using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Tests.Membership;
 
@@ -21,6 +24,37 @@ public sealed class RemovedMemberTests
         (await cluster.GetLease(cluster[2]).Acquire().InTime()).ShouldBeFalse();
         await cluster[2].System.WhenTerminated.InTime();
         majority.ShouldAllBe(node => !node.Cluster.IsTerminated);
+    }
+
+    [Fact]
+    public async Task A_member_that_an_operator_downed_never_hosts_a_quorum_singleton_again()
+    {
+        await using var quorum = await InMemoryCluster.StartAsync(3);
+        var leader = await quorum.LeaderAsync();
+        var runs = new InstanceTracker();
+        var starts = new ConcurrentQueue<(ActorSystem System, long Token)>();
+
+        // The removed process keeps running, so that its node can become the leader again.
+        await using var cluster = await ResolverCluster.StartAsync(
+            [.. quorum.Nodes.Where(node => node != leader), leader],
+            $"{ResolverCluster.IdleResolvers}\nakka.cluster.run-coordinated-shutdown-when-down = off",
+            akka => akka.WithQuorumSingleton<Clerk>("clerk", (system, _, _, token) =>
+            {
+                starts.Enqueue((system, token));
+                return Props.Create(() => new Clerk(runs));
+            }));
+        var removed = cluster[2];
+        await ResolverCluster.SplitAsync([cluster[0], cluster[1]], [removed]);
+        cluster[0].Cluster.Down(removed.Cluster.SelfAddress);
+        await Eventually.ShouldBeAsync(() => removed.Cluster.IsTerminated, "the removed member leaves its own cluster");
+        await Eventually.ShouldBeAsync(
+            () => runs.Running is [var address] && address != Clerk.GetAddress(removed.System), "a survivor runs the singleton");
+
+        var term = leader.Status.Term;
+        await ((ITransferNode)await quorum.LeaderAsync()).HandOverAsync(leader.Status.Self.Id, Eventually.Deadline);
+
+        await Eventually.ShouldBeAsync(() => starts.Any(start => start.Token > term), "the singleton starts again");
+        starts.ShouldNotContain(start => start.Token > term && start.System == removed.System);
     }
 
     [Fact]

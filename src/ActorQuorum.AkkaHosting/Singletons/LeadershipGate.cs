@@ -1,0 +1,74 @@
+using ActorQuorum.AkkaHosting.Gates;
+
+namespace ActorQuorum.AkkaHosting.Singletons;
+
+/// <summary>
+/// Open while no other node can have started its singleton. The node's role cannot tell this, because it is out of date after a pause.
+/// A linearizable read proves that no other leader was elected before the read was sent, and a new leader delays its work.
+/// </summary>
+internal sealed class LeadershipGate(QuorumNode node, long term, Bytes key, TimeProvider time) : MessageGate
+{
+    // Another node's clock may run faster than the local clock, so the gate closes slightly early.
+    private const double OpenFraction = 0.9;
+    private const int ConfirmationsPerDelay = 4;
+
+    private static readonly TimeSpan s_soleMemberPause = TimeSpan.FromMilliseconds(250);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<GatedQueue> _waiting = [];
+    private long _openUntil = long.MinValue;
+
+    public override bool IsOpen => time.GetTimestamp() < Volatile.Read(ref _openUntil);
+
+    public override void WakeWhenOpen(GatedQueue queue)
+    {
+        lock (_gate) _waiting.Add(queue);
+    }
+
+    /// <summary>Confirms the leadership once.</summary>
+    /// <returns>Whether the gate is open.</returns>
+    public async Task<bool> ConfirmAsync(CancellationToken cancellationToken)
+    {
+        var (sentAt, delay) = (time.GetTimestamp(), node.SuccessorWorkDelay);
+        try
+        {
+            if (delay > TimeSpan.Zero) await node.Store.GetAsync(key, Consistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        }
+        catch (QuorumException)
+        {
+            return IsOpen;
+        }
+
+        // A former leader forwards the read to its successor.
+        if (node.Status is { Role: Role.Leader } status && status.Term == term)
+            OpenUntil(delay > TimeSpan.Zero ? sentAt + (long)(delay.TotalSeconds * OpenFraction * time.TimestampFrequency) : long.MaxValue);
+        return IsOpen;
+    }
+
+    /// <summary>Confirms the leadership regularly, until the token is cancelled.</summary>
+    public async Task KeepOpenAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var delay = node.SuccessorWorkDelay;
+            var pause = delay > TimeSpan.Zero ? delay / ConfirmationsPerDelay : s_soleMemberPause;
+
+            // Timers round down to whole milliseconds, and a pause of zero would spin.
+            await Task.Delay(pause + TimeSpan.FromMilliseconds(1), time, cancellationToken).ConfigureAwait(false);
+            await ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private void OpenUntil(long timestamp)
+    {
+        GatedQueue[] waiting;
+        lock (_gate)
+        {
+            Volatile.Write(ref _openUntil, timestamp);
+            waiting = [.. _waiting];
+            _waiting.Clear();
+        }
+
+        foreach (var queue in waiting) queue.Wake();
+    }
+}

@@ -1,0 +1,103 @@
+using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.Capabilities;
+using Akka;
+using Akka.Actor;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Singletons;
+
+/// <summary>
+/// Stops the quorum singletons of an actor system when the system shuts down or its Akka.Cluster removes it. The node then gives up its
+/// leadership, because the singletons would otherwise run nowhere.
+/// </summary>
+#pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
+internal sealed class SingletonHost : IExtension
+#pragma warning restore CA1001
+{
+    private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(10);
+
+    private readonly ActorSystem _system;
+    private readonly QuorumNode _node;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+    private readonly List<Task> _singletons = [];
+    private Task? _stopTask;
+
+    private SingletonHost(ActorSystem system)
+    {
+        (_system, _node) = (system, QuorumSetup.GetNode(system));
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, "quorum-singletons", async () =>
+        {
+            await StopOnceAsync().ConfigureAwait(false);
+            return Done.Instance;
+        });
+        ClusterMembership.For(system).Removed.UnsafeRegister(_ => _ = StopOnceAsync(), null);
+    }
+
+    public static SingletonHost For(ActorSystem system) => system.WithExtension<SingletonHost, Provider>();
+
+    /// <summary>Runs a singleton while the node is the leader, unless this host has stopped.</summary>
+    public void Add(Func<NodeRole, CancellationToken, Task> lead)
+    {
+        lock (_gate)
+        {
+            if (_stopTask is null) _singletons.Add(Task.Run(() => _node.WhileLeadingAsync(lead, _stopping.Token)));
+        }
+    }
+
+    private Task StopOnceAsync()
+    {
+        lock (_gate) return _stopTask ??= Task.Run(StopAsync);
+    }
+
+    private async Task StopAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(_singletons).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await HandOverAsync().ConfigureAwait(false);
+        _ = AvoidLeadershipAsync();
+    }
+
+    /// <summary>Hands over again if the node is elected. The pause grows, because all other nodes may be doing the same.</summary>
+    private async Task AvoidLeadershipAsync()
+    {
+        var pause = s_firstPause;
+        while (true)
+        {
+            await Task.Delay(pause).ConfigureAwait(false);
+            if (_system.WhenTerminated.IsCompleted || _node.Completion.IsCompleted) return;
+            if (!_node.IsLeader) continue;
+            await HandOverAsync().ConfigureAwait(false);
+            pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
+        }
+    }
+
+    /// <summary>Prefers the next voter by name, so that two stopping nodes do not pass the leadership back and forth.</summary>
+    private async Task HandOverAsync()
+    {
+        if (!_node.IsLeader) return;
+        try
+        {
+            using var timeout = new CancellationTokenSource(s_handOverTimeout);
+            var inspection = await _node.InspectAsync(timeout.Token).ConfigureAwait(false);
+            var self = inspection.Status.Self;
+            var successor = inspection.Status.Members
+                .Where(member => !member.IsLearner && inspection.Peers.Any(peer => peer.Id == member.Id && peer.IsConnected))
+                .OrderBy(member => string.CompareOrdinal(member.Name, self.Name) < 0)
+                .FirstOrDefault(member => member.Id != self.Id);
+            if (successor is not null && !await ((ITransferNode)_node).HandOverAsync(successor.Id, s_handOverTimeout).ConfigureAwait(false))
+                await _node.HandOverAsync(s_handOverTimeout).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is QuorumException or OperationCanceledException)
+        {
+            _system.Log.Debug("Could not hand over the quorum's leadership, retrying: {0}", error.Message);
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<SingletonHost>
+    {
+        public override SingletonHost CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}
