@@ -1,3 +1,6 @@
 using ActorQuorum.Cli;
+using ActorQuorum.Cli.Locks;
 
-return await CommandLine.RunAsync(args);
+return args is [Supervisor.Argument, var pipe, .. var command]
+    ? await Supervisor.RunAsync(pipe, command)
+    : await CommandLine.RunAsync(args);

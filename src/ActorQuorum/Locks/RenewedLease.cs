@@ -23,13 +23,14 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly QuorumLeases _leases;
     private readonly TimeSpan _timeToLive;
     private readonly TimeProvider _time;
-    private readonly CancellationTokenSource _atRisk;
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly Task _renewalTask;
+    private CancellationTokenSource _atRisk;
     private long _sentAt;
     private bool _isLost;
+    private bool _wasAtRisk;
 
     private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time)
     {
@@ -38,6 +39,9 @@ internal sealed class RenewedLease : IAsyncDisposable
         SetTimers();
         _renewalTask = RenewAsync();
     }
+
+    /// <summary>Raised after each renewal, by one thread at a time.</summary>
+    public event Action? Renewed;
 
     public long Id { get; }
 
@@ -55,6 +59,24 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     /// <summary>Cancelled when two thirds of the TTL have passed without a successful renewal.</summary>
     public CancellationToken AtRisk => _atRisk.Token;
+
+    /// <summary>Like <see cref="AtRisk"/>, but checks the clock, because timers fire late after a pause.</summary>
+    public bool WasAtRisk
+    {
+        get
+        {
+            lock (_gate) return _wasAtRisk |= _atRisk.IsCancellationRequested || GetTimeUntil(AtRiskAfter) == TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>The current deadlines. Both are zero if the lease is lost.</summary>
+    public LeaseDeadlines Deadlines
+    {
+        get
+        {
+            lock (_gate) return IsValid ? new(GetTimestamp(AtRiskAfter), GetTimestamp(LostAfter)) : default;
+        }
+    }
 
     /// <summary>
     /// Cancelled once the lease may have expired. A slow callback delays all other callbacks, so prefer <see cref="CancelWhenLost"/>.
@@ -95,6 +117,23 @@ internal sealed class RenewedLease : IAsyncDisposable
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
         _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).CancelAsync(), source);
 
+    /// <summary>Resets <see cref="AtRisk"/> and <see cref="WasAtRisk"/>, so that an outage in the past does not stop new work.</summary>
+    public void ResetRisk()
+    {
+        lock (_gate)
+        {
+            if (!WasAtRisk || !IsValid) return;
+            (_wasAtRisk, _atRisk) = (false, new(GetTimeUntil(AtRiskAfter), _time));
+        }
+    }
+
+    /// <summary>Treats the lease as lost, and stops renewing it.</summary>
+    public Task LoseAsync(string reason)
+    {
+        lock (_gate) (Reason, _isLost) = (reason, true);
+        return Task.WhenAll(_atRisk.CancelAsync(), _lost.CancelAsync());
+    }
+
     /// <summary>Revokes the lease, so that its keys are deleted immediately.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -128,14 +167,13 @@ internal sealed class RenewedLease : IAsyncDisposable
                 timeout.CancelAfter(_timeToLive * RenewAfter);
                 if (await _leases.KeepAliveAsync(Id, timeout.Token).ConfigureAwait(false) is null)
                 {
-                    Reason = "its lease has expired or was revoked";
-                    await _atRisk.CancelAsync().ConfigureAwait(false);
-                    await _lost.CancelAsync().ConfigureAwait(false);
+                    await LoseAsync("its lease has expired or was revoked").ConfigureAwait(false);
                     return;
                 }
 
                 if (!TryRenew(sentAt)) return;
                 pause = RenewInterval;
+                Renewed?.Invoke();
             }
             catch (QuorumException e)
             {
@@ -154,7 +192,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         lock (_gate)
         {
             if (!IsValid) return false;
-            _sentAt = sentAt;
+            (_wasAtRisk, _sentAt) = (WasAtRisk, sentAt);
         }
 
         SetTimers();
@@ -166,6 +204,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         _atRisk.CancelAfter(GetTimeUntil(AtRiskAfter));
         _lost.CancelAfter(GetTimeUntil(LostAfter));
     }
+
+    private long GetTimestamp(double ttlFraction) => _sentAt + (long)(_timeToLive.TotalSeconds * ttlFraction * _time.TimestampFrequency);
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     private TimeSpan GetTimeUntil(double ttlFraction) =>

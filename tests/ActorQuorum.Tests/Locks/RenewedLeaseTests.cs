@@ -79,6 +79,22 @@ public sealed class RenewedLeaseTests
     }
 
     [Fact]
+    public async Task A_late_renewal_leaves_the_lease_at_risk_until_that_is_reset()
+    {
+        await using var lease = await GrantAsync();
+        var renewed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        lease.Renewed += renewed.SetResult;
+        _cluster.KeepAlive = () => Task.FromResult(_cluster.LeaseResult);
+        _time.Advance(TimeSpan.FromSeconds(7));
+        await renewed.Task.InTime();
+        lease.WasAtRisk.ShouldBeTrue();
+
+        lease.ResetRisk();
+
+        (lease.WasAtRisk, lease.AtRisk.IsCancellationRequested).ShouldBe((false, false));
+    }
+
+    [Fact]
     public async Task A_lease_that_no_longer_exists_is_lost_immediately()
     {
         await using var lease = await GrantAsync();

@@ -1,0 +1,81 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using ActorQuorum.Locks;
+using Microsoft.Win32.SafeHandles;
+
+namespace ActorQuorum.Cli.Locks;
+
+/// <summary>Receives a lease's deadlines from a <see cref="DeadlineWriter"/>. All processes share the monotonic clock on Linux.</summary>
+internal sealed partial class DeadlineReader
+{
+    private const int SetDescriptorFlags = 2;
+    private const int CloseOnExec = 1;
+
+    private readonly LeaseDeadlines[] _buffer = new LeaseDeadlines[256];
+    private readonly Lock _gate = new();
+    private readonly TimeSpan _grace;
+    private LeaseDeadlines _deadlines;
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Reads the first deadlines, and keeps reading until this process exits.</summary>
+    /// <param name="handle">The inherited end of the pipe.</param>
+    /// <param name="grace">How long the lease counts as held after the writer has died, at most.</param>
+    public DeadlineReader(string handle, TimeSpan grace)
+    {
+        _grace = grace;
+        var descriptor = int.Parse(handle, CultureInfo.InvariantCulture);
+        _ = FileControl(descriptor, SetDescriptorFlags, CloseOnExec);
+        var pipe = new FileStream(new SafeFileHandle(descriptor, ownsHandle: true), FileAccess.Read, bufferSize: 0);
+        if (TryRead(pipe)) new Thread(() => ReadToEnd(pipe)) { IsBackground = true }.Start();
+    }
+
+    /// <summary>Completes when the deadlines change next.</summary>
+    public Task Changed
+    {
+        get
+        {
+            lock (_gate) return _changed.Task;
+        }
+    }
+
+    public bool IsAtRisk => GetTimeUntilAtRisk() <= TimeSpan.Zero;
+
+    public bool IsLost => GetTimeUntilLost() <= TimeSpan.Zero;
+
+    public TimeSpan GetTimeUntilAtRisk()
+    {
+        lock (_gate) return Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _deadlines.AtRisk);
+    }
+
+    public TimeSpan GetTimeUntilLost()
+    {
+        lock (_gate) return Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _deadlines.Lost);
+    }
+
+    private void ReadToEnd(FileStream pipe)
+    {
+        while (TryRead(pipe))
+        {
+        }
+    }
+
+    private bool TryRead(FileStream pipe)
+    {
+        // A pipe does not split small writes, so each read returns whole messages.
+        var bytes = MemoryMarshal.AsBytes(_buffer.AsSpan());
+        var messages = MemoryMarshal.Cast<byte, LeaseDeadlines>(bytes[..pipe.Read(bytes)]);
+        var graceEnd = Stopwatch.GetTimestamp() + (long)(_grace.TotalSeconds * Stopwatch.Frequency);
+        lock (_gate)
+        {
+            _deadlines = messages.IsEmpty ? new(AtRisk: 0, Math.Min(_deadlines.Lost, graceEnd)) : messages[^1];
+            _changed.SetResult();
+            _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+
+        return !messages.IsEmpty;
+    }
+
+    [LibraryImport("libc", EntryPoint = "fcntl")]
+    private static partial int FileControl(int descriptor, int command, nint argument);
+}

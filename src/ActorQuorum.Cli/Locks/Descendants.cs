@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using ActorQuorum.ChildProcesses;
+
+namespace ActorQuorum.Cli.Locks;
+
+/// <summary>The descendants of this process, on Linux.</summary>
+internal static partial class Descendants
+{
+    private const int SetChildSubreaper = 36;
+    private const int AnyChild = 0;
+    private const int NoHang = 1;
+    private const int Exited = 4;
+    private const int KeepZombie = 0x1000000;
+
+    // Limits one call, because a command can create orphans as fast as they are reaped.
+    private const int MaxReaped = 10_000;
+
+    public static bool Exist => FindZombie() >= 0;
+
+    /// <summary>Makes this process the parent of each descendant whose own parent exits, so that none can leave the tree.</summary>
+    public static void AdoptOrphans() => _ = ProcessControl(SetChildSubreaper, 1, 0, 0, 0);
+
+    /// <summary>Removes adopted children that have exited.</summary>
+    /// <param name="command">A child whose exit code .NET reads, or null.</param>
+    public static void Reap(Process? command)
+    {
+        var kept = command is { HasExited: false } ? command.Id : 0;
+        for (var i = 0; i < MaxReaped && FindZombie() is > 0 and var id && id != kept; i++) _ = WaitForChild(id, 0, NoHang);
+    }
+
+    /// <remarks>A zombie counts until it is reaped. A search therefore cannot miss a process that forks and exits meanwhile.</remarks>
+    public static ProcessTree CreateTree(Func<ProcessEntry, bool> isWork, Process? command = null) =>
+        new(process => process.Parent == Environment.ProcessId, isWork) { BeforeSearch = () => Reap(command) };
+
+    public static async Task KillAsync(ProcessTree tree)
+    {
+        if (await tree.KillAsync() is [_, ..] left)
+            CommandLine.WriteError($"cannot kill these processes of the command: {string.Join(", ", left)}. They run without the lock.");
+    }
+
+    /// <returns>The id of a child that has exited; 0 if all children are running; -1 if there are no children.</returns>
+    private static int FindZombie()
+    {
+        // A siginfo_t has 128 bytes. Its process id follows three integers, at the alignment of a pointer.
+        Span<int> info = stackalloc int[32];
+        info.Clear();
+        return WaitForState(AnyChild, 0, info, Exited | NoHang | KeepZombie) == 0 ? info[Environment.Is64BitProcess ? 4 : 3] : -1;
+    }
+
+    [LibraryImport("libc", EntryPoint = "prctl")]
+    private static partial int ProcessControl(int option, nuint argument2, nuint argument3, nuint argument4, nuint argument5);
+
+    [LibraryImport("libc", EntryPoint = "waitid")]
+    private static partial int WaitForState(int idType, int id, Span<int> info, int options);
+
+    [LibraryImport("libc", EntryPoint = "waitpid")]
+    private static partial int WaitForChild(int id, nint status, int options);
+}

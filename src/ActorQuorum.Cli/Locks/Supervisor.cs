@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using ActorQuorum.ChildProcesses;
+
+namespace ActorQuorum.Cli.Locks;
+
+/// <summary>
+/// A process between <c>aq lock</c> and its command, on Linux. It exits only after the command's descendants have ended. It enforces the
+/// lease's deadlines on its own, so the command also ends in time if <c>aq lock</c> is killed or paused.
+/// </summary>
+internal static partial class Supervisor
+{
+    /// <summary>The first argument of the process. It is not part of the command line that users rely on.</summary>
+    public const string Argument = "--internal-lock-supervisor";
+
+    // Lets a process that the command left behind finish its output, or become a daemon.
+    private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(1);
+
+    // The time between SIGTERM and SIGKILL after the command or aq has exited.
+    private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether an exit code stands for a signal, by the convention of shells and .NET.</summary>
+    public static bool IsSignalExit(int exitCode) => exitCode is > 128 and <= 128 + 64;
+
+    /// <returns>The exit code of the command.</returns>
+    public static async Task<int> RunAsync(string pipe, string[] command)
+    {
+        var lease = new DeadlineReader(pipe, s_grace);
+        Descendants.AdoptOrphans();
+        using var signals = new SignalForwarder(isForeground: false);
+        try
+        {
+            if (lease.IsAtRisk) throw new CommandFailedException(ExitCode.Failed, $"did not run {command[0]}: the lock was not renewed");
+            using var process = signals.Start(new(command[0], command[1..]));
+            return await SuperviseAsync(process, lease, signals);
+        }
+        catch (CommandFailedException e)
+        {
+            CommandLine.WriteError(e.Message);
+            return e.ExitCode;
+        }
+    }
+
+    private static async Task<int> SuperviseAsync(Process command, DeadlineReader lease, SignalForwarder signals)
+    {
+        // The command stays in aq's process group, so it keeps the terminal. This process leaves, so that Ctrl-Z does not pause it.
+        var session = GetSession(0);
+        _ = CreateSession();
+
+        var exited = command.WaitForExitAsync();
+        var isTerminated = !await WaitAsync(lease.GetTimeUntilAtRisk);
+
+        // A command that ends by itself may have started a daemon on purpose.
+        var isFinished = !isTerminated && !signals.HasSignal && !IsSignalExit(command.ExitCode);
+        var tree = Descendants.CreateTree(isWork: process => !isFinished || process.Session == session, command);
+        if (!isTerminated && (!Descendants.Exist || (isFinished && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
+            return command.ExitCode;
+
+        // After a loss, another holder may be running already.
+        if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);
+        if (!await WaitAsync(lease.GetTimeUntilLost) || !await tree.WaitAsync(s_grace, () => lease.IsLost))
+            await Descendants.KillAsync(tree);
+        return command.HasExited ? command.ExitCode : ExitCode.Failed;
+
+        // Returns whether the command exited before the deadline.
+        async Task<bool> WaitAsync(Func<TimeSpan> getRemaining)
+        {
+            while (!exited.IsCompleted)
+            {
+                var (changed, remaining) = (lease.Changed, getRemaining());
+                if (remaining <= TimeSpan.Zero) return false;
+                using var timeout = new CancellationTokenSource(remaining);
+                await Task.WhenAny(exited, changed, Task.Delay(Timeout.Infinite, timeout.Token));
+                Descendants.Reap(command);
+            }
+
+            return true;
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getsid")]
+    private static partial int GetSession(int process);
+
+    [LibraryImport("libc", EntryPoint = "setsid")]
+    private static partial int CreateSession();
+}
