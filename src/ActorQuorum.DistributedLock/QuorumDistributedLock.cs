@@ -7,8 +7,9 @@ namespace ActorQuorum.DistributedLock;
 public sealed class QuorumDistributedLock : IDistributedLock
 {
     private readonly QuorumLocks _locks;
+    private readonly string _validName;
 
-    internal QuorumDistributedLock(QuorumLocks locks, string name) => (_locks, Name) = (locks, name);
+    internal QuorumDistributedLock(QuorumLocks locks, string name) => (_locks, Name, _validName) = (locks, name, LockName.ToValid(name));
 
     /// <summary>The name of the lock.</summary>
     public string Name { get; }
@@ -31,7 +32,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
     public async ValueTask<QuorumDistributedLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        await _locks.TryAcquireAsync(Name, timeout, cancellationToken).ConfigureAwait(false) is { } held ? new(held) : null;
+        await _locks.TryAcquireAsync(_validName, timeout, cancellationToken).ConfigureAwait(false) is { } held ? new(held) : null;
 
     /// <summary>The same as <see cref="AcquireAsync"/>, but blocks the thread.</summary>
     /// <inheritdoc cref="AcquireAsync"/>

@@ -8,11 +8,11 @@ namespace ActorQuorum.DistributedLock;
 public sealed class QuorumDistributedLockProvider(QuorumLocks locks) : IDistributedLockProvider
 {
     /// <summary>Creates a lock object without acquiring it or contacting the cluster.</summary>
-    /// <param name="name">The name of the lock, with at most <see cref="QuorumLocks.MaxNameBytes"/> bytes in UTF-8.</param>
+    /// <param name="name">The name of the lock. It can be any string, and no character has a special meaning.</param>
     /// <returns>The lock.</returns>
     public QuorumDistributedLock CreateLock(string name)
     {
-        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(name);
         return new(locks, name);
     }
 

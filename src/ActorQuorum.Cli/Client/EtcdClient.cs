@@ -123,6 +123,9 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>Returns the lease API. Its timeout applies to each call separately, so it can be used indefinitely.</summary>
     public QuorumLeases Leases() => new(new ClientGateway(_group, timeout));
 
+    /// <summary>Returns the store API. Its timeout also applies to each call separately.</summary>
+    public QuorumStore Store() => new(new ClientGateway(_group, timeout));
+
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {
         CallFailure.NoQuorum when e.IsTlsError => new(ExitCode.NoQuorum, $"cannot connect: {e.Message}.", e),

@@ -2,14 +2,13 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.KeyValues.Etcd;
-using ActorQuorum.KeyValues.Locks;
 using ActorQuorum.Locks;
 using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of the lease.</summary>
+/// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of its lease or key.</summary>
 /// <param name="connect">Creates a client with the given timeout.</param>
 /// <param name="client">The client that renews the lease.</param>
 /// <param name="lease">The lease that this client's lock or election key is attached to.</param>
@@ -17,6 +16,8 @@ namespace ActorQuorum.Cli.Locks;
 internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string subject)
     : IAsyncDisposable
 {
+    private const string KeyDeleted = "its key was deleted, or its lease has expired or was revoked";
+
     private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_explainDelay = TimeSpan.FromSeconds(1);
     private readonly StopSignals _signals = new();
@@ -54,7 +55,10 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
             var key = getKey(await waitClient.WaitAsync(call, stop.Token));
             using var readClient = connect(s_readTimeout);
             var answer = await readClient.GetAsync(new RangeRequest { Key = key });
-            return answer.Kvs.Count > 0 ? answer : throw CreateLostException();
+            if (answer.Kvs.Count == 0) await lease.LoseAsync(KeyDeleted);
+            if (!lease.IsValid) throw CreateLostException();
+            new HeldKeys(client.Store(), lease).Add(key, onLost: () => _ = lease.LoseAsync(KeyDeleted));
+            return answer;
         }
         catch (OperationCanceledException)
         {
@@ -86,14 +90,11 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
         if (waitEnded.IsCancellationRequested) return;
         try
         {
-            var request = Candidate.First(keys.ToStoredKey(name));
-            request.Limit = WaitReason.MaxKeys;
             using var etcd = connect(s_readTimeout);
-            var candidates = (await etcd.GetAsync(request)).Kvs;
-            if (!waitEnded.IsCancellationRequested && WaitReason.Find(candidates, lease.Id, keys, subject) is { } reason)
-                CommandLine.WriteError(reason);
+            var reason = await WaitReason.FindAsync(etcd.Store(), keys, name, lease.Id, waitEnded);
+            if (!waitEnded.IsCancellationRequested && reason is not null) CommandLine.WriteError($"waiting for {subject}{reason}");
         }
-        catch (CommandFailedException)
+        catch (Exception e) when (e is CommandFailedException or QuorumException or OperationCanceledException)
         {
             // The user may not be allowed to read the keys. The client keeps waiting.
         }

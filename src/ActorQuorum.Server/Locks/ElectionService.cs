@@ -12,6 +12,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>etcd's Election service.</summary>
+/// <remarks>If an election has no candidate, the oldest key below its name is reported as the leader, as in etcd.</remarks>
 internal sealed class ElectionService(
     IQuorumNode node, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)
     : Election.ElectionBase
@@ -43,10 +44,11 @@ internal sealed class ElectionService(
 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
-        var (first, revision) = await createCall(context).Store.RangeAsync(Candidate.First(request.Name), context.CancellationToken);
-        if (first.Kvs.Count == 0) throw s_noLeader.ToException();
-        memory.Reserve(first.CalculateSize(), context, Refusal.NoMemory);
-        return new() { Header = node.HeaderAt(revision), Kv = first.Kvs[0] };
+        var search = new CandidateSearch(createCall(context).Store);
+        var (first, otherKey, revision) = await search.FindFirstAsync(request.Name, context.CancellationToken);
+        var leader = first ?? otherKey ?? throw s_noLeader.ToException();
+        memory.Reserve(leader.CalculateSize(), context, Refusal.NoMemory);
+        return new() { Header = node.HeaderAt(revision), Kv = leader };
     }
 
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
@@ -83,28 +85,29 @@ internal sealed class ElectionService(
         QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         var token = context.CancellationToken;
-        var (key, revision) = await SendLeaderAsync(store, name, responseStream, context);
-        if (key is null)
+        var (key, isCandidate, revision) = await SendLeaderAsync(store, name, responseStream, context);
+        var keys = isCandidate ? new KeyInterval(key!.Memory, default) : Candidate.AllKeys(name);
+        await foreach (var changes in store.WatchAsync(keys, revision + 1, token))
         {
-            await foreach (var _ in store.WatchAsync(Candidate.AllKeys(name), revision + 1, token)) break;
-            return;
-        }
-
-        await foreach (var changes in store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, token))
-        {
-            if (changes.Changes[0].Entry is not { } entry) return;
-            await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
+            if (key is null) return;
+            foreach (var change in changes.Changes)
+            {
+                if (isCandidate != CandidateKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
+                if (!change.Key.Span.SequenceEqual(key.Span)) continue;
+                if (change.Entry is not { } entry) return;
+                await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
+            }
         }
     }
 
     /// <summary>Sends the current leader, if there is one. Returns only its key, so that an idle stream does not hold the value.</summary>
-    private async Task<(ByteString? Key, long Revision)> SendLeaderAsync(
+    private async Task<(ByteString? Key, bool IsCandidate, long Revision)> SendLeaderAsync(
         QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        var (first, revision) = await store.RangeAsync(Candidate.First(name), context.CancellationToken);
-        if (first.Kvs is not [var leader]) return (null, revision);
+        var (first, otherKey, revision) = await new CandidateSearch(store).FindFirstAsync(name, context.CancellationToken);
+        if ((first ?? otherKey) is not { } leader) return (null, false, revision);
         await SendAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, responseStream, context);
-        return (leader.Key, revision);
+        return (leader.Key, first is not null, revision);
     }
 
     private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)

@@ -15,13 +15,13 @@ internal sealed class LockSession : IAsyncDisposable
     private readonly QuorumLockOptions _options;
     private readonly Lock _gate = new();
     private readonly HashSet<ByteString> _keys = [];
-    private readonly HashSet<ByteString> _heldKeys = [];
+    private readonly HeldKeys _heldKeys;
     private readonly CancellationTokenSource _stop = new();
     private Task _cleanupTask = Task.CompletedTask;
     private bool _isClosed;
 
     private LockSession(QuorumStore store, QuorumLockOptions options, RenewedLease lease) =>
-        (_store, _options, Lease) = (store, options, lease);
+        (_store, _options, Lease, _heldKeys) = (store, options, lease, new(store, lease));
 
     public RenewedLease Lease { get; }
 
@@ -50,15 +50,14 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate) return _keys.Contains(key);
     }
 
-    public void MarkHeld(ByteString key)
+    /// <summary>Marks a key as held. <paramref name="onLost"/> is called if the key is then deleted from the store.</summary>
+    public void MarkHeld(ByteString key, Action onLost) => _heldKeys.Add(key, () =>
     {
-        lock (_gate) _heldKeys.Add(key);
-    }
+        onLost();
+        Remove(key);
+    });
 
-    public bool IsHeld(ByteString key)
-    {
-        lock (_gate) return _heldKeys.Contains(key);
-    }
+    public bool IsHeld(ByteString key) => _heldKeys.Contains(key);
 
     /// <summary>Stops tracking a key that is known not to exist in the store.</summary>
     public void Remove(ByteString key)

@@ -19,6 +19,7 @@ public sealed class QuorumLock : IAsyncDisposable
     {
         (_session, Name, _key, FencingToken) = (session, name, key, fencingToken);
         _lostRegistration = session.Lease.CancelWhenLost(_lost);
+        session.MarkHeld(key, ReportLoss);
     }
 
     /// <summary>The name of the lock.</summary>
@@ -29,12 +30,20 @@ public sealed class QuorumLock : IAsyncDisposable
 
     /// <summary>
     /// A token that is cancelled when the lock is lost, for example because the cluster is unreachable. Unless this process is paused,
-    /// the token is cancelled before another process can acquire the lock. Releasing the lock does not cancel the token.
+    /// the token is cancelled before another process can acquire the lock. If another client deletes the lock's key or revokes its
+    /// lease, the token is cancelled shortly afterwards. Releasing the lock does not cancel the token.
     /// </summary>
-    public CancellationToken Lost => _lost.Token;
+    public CancellationToken Lost
+    {
+        get
+        {
+            CheckLease();
+            return _lost.Token;
+        }
+    }
 
     /// <summary>Whether this process holds the lock. This is a local check that does not contact the cluster.</summary>
-    public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && _session.Lease.IsValid;
+    public bool IsHeld => !Lost.IsCancellationRequested && Volatile.Read(ref _isReleased) == 0;
 
     /// <summary>Releases the lock.</summary>
     /// <param name="cancellationToken">Cancels the wait. The lock is then released in the background.</param>
@@ -63,11 +72,23 @@ public sealed class QuorumLock : IAsyncDisposable
         }
     }
 
+    /// <summary>Checks the clock, because a process that was paused can use the lock before the lease's timer fires.</summary>
+    private void CheckLease()
+    {
+        if (!_session.Lease.IsValid) ReportLoss();
+    }
+
+    private void ReportLoss()
+    {
+        if (Volatile.Read(ref _isReleased) == 0) _ = _lost.CancelAsync();
+    }
+
     private bool TryBeginRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;
 
     private async Task<bool> ReleaseCoreAsync(CancellationToken cancellationToken)
     {
         await _lostRegistration.DisposeAsync().ConfigureAwait(false);
-        return _session.Lease.IsValid && await _session.DeleteAsync(_key, cancellationToken).ConfigureAwait(false);
+        return !_lost.IsCancellationRequested && _session.Lease.IsValid
+            && await _session.DeleteAsync(_key, cancellationToken).ConfigureAwait(false);
     }
 }

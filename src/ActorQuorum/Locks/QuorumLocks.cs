@@ -10,7 +10,7 @@ namespace ActorQuorum.Locks;
 /// no more keep-alives than a single lock. The locks are compatible with <c>aq lock</c> and <c>etcdctl lock</c>.
 /// </summary>
 /// <remarks>
-/// As in etcd, a lock named <c>a/b</c> also blocks the lock <c>a</c>. Do not use both names.
+/// The locks <c>a</c> and <c>a/b</c> are independent, and a data key such as <c>a/1</c> does not block the lock <c>a</c>.
 /// </remarks>
 public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 {
@@ -24,6 +24,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     private readonly QuorumStore _store;
     private readonly QuorumLockOptions _options;
     private readonly CandidateQueue _queue;
+    private readonly CandidateSearch _search;
     private readonly ByteString _holder;
     private readonly Lock _gate = new();
     private Task<LockSession>? _session;
@@ -45,7 +46,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     public QuorumLocks(QuorumStore store, QuorumLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(store);
-        (_store, _options, _queue) = (store, options ?? new(), new(store));
+        (_store, _options, _queue, _search) = (store, options ?? new(), new(store), new(store));
         _holder = ByteString.CopyFromUtf8(_options.Holder);
     }
 
@@ -92,8 +93,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     internal async Task<LeaseStatus?> FindHolderAsync(string name, CancellationToken cancellationToken)
     {
-        var (found, _) = await _store.RangeAsync(Candidate.First(ByteString.CopyFromUtf8(name)), cancellationToken).ConfigureAwait(false);
-        if (found.Kvs is not [var first]) return null;
+        var (first, _, _) = await _search.FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken).ConfigureAwait(false);
+        if (first is null) return null;
         Task<LockSession>? session;
         lock (_gate) session = _session;
         if (session is { IsCompletedSuccessfully: true, Result: var current }
@@ -142,16 +143,12 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
             if (!session.TryAdd(key)) continue;
             if (await JoinAsync(session, bytes, key, cancellationToken).ConfigureAwait(false) is not { } joined) continue;
+            joined = await SkipOtherKeysAsync(session, joined, cancellationToken).ConfigureAwait(false);
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
             var result = joined.IsFirst ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
                 ? await WaitAsync(session, joined, remaining, cancellationToken).ConfigureAwait(false)
                 : WaitResult.TimedOut;
-            if (result == WaitResult.Acquired && session.Lease.IsValid)
-            {
-                session.MarkHeld(key);
-                return new(session, name, key, joined.Candidate.CreateRevision);
-            }
-
+            if (result == WaitResult.Acquired && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
             await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).ConfigureAwait(false);
             if (result == WaitResult.TimedOut) return null;
         }
@@ -183,6 +180,19 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         catch
         {
             _ = session.DiscardAsync(key, isCreated: false);
+            throw;
+        }
+    }
+
+    private async Task<JoinedCandidate> SkipOtherKeysAsync(LockSession session, JoinedCandidate joined, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _search.SkipOtherKeysAsync(joined, cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            _ = session.DiscardAsync(joined.Candidate.Key, isCreated: true);
             throw;
         }
     }

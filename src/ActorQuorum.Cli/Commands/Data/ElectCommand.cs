@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.KeyValues.Locks;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using Google.Protobuf;
 
@@ -64,7 +65,7 @@ internal static class ElectCommand
         return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), response =>
         {
             // After a failover, the new stream starts by repeating the current leader.
-            if (response.Kv.Equals(last)) return;
+            if (response.Kv.Equals(last) || !CandidateKey.Matches(name, response.Kv)) return;
             last = response.Kv;
             output.Print(
                 new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);

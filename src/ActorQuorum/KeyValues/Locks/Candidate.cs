@@ -48,16 +48,22 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     };
 
     /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
+    /// <remarks>The key keeps its current lease if it would not count as a candidate with the new one.</remarks>
     public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, createRevision) },
-        Success = { Put(key, lease, value) },
+        Success =
+        {
+            CandidateKey.IsNamedAfter(key.Span, lease)
+                ? Put(key, lease, value)
+                : new() { RequestPut = new() { Key = key, Value = value, IgnoreLease = true } },
+        },
     };
 
     /// <summary>Selects the key that was created first.</summary>
     public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
 
-    /// <summary>Selects the keys of this candidate and its predecessor.</summary>
+    /// <summary>Selects this candidate's key and the key created before it, which may not belong to a candidate.</summary>
     public RangeRequest QueryPosition()
     {
         var request = LastTwoKeys(Name);
@@ -71,7 +77,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     public bool TryReadPosition(RangeResponse answer, out ByteString? predecessor)
     {
         predecessor = answer.Kvs.Count > 1 ? answer.Kvs[1].Key : null;
-        return answer.Kvs.Count > 0 && answer.Kvs[0].CreateRevision == CreateRevision;
+        return answer.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && CandidateKey.Matches(Name, own);
     }
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];

@@ -6,6 +6,8 @@ namespace ActorQuorum.KeyValues.Locks;
 /// <summary>The queue of candidates for a lock or an election. Each candidate watches only its own key and its predecessor's.</summary>
 internal sealed class CandidateQueue(QuorumStore store)
 {
+    private readonly CandidateSearch _search = new(store);
+
     /// <summary>Adds a candidate, or returns the existing one. If the call is cancelled, the candidate may still be added.</summary>
     public async Task<JoinedCandidate> JoinAsync(
         ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
@@ -25,9 +27,11 @@ internal sealed class CandidateQueue(QuorumStore store)
         {
             if (position is null)
                 (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).ConfigureAwait(false);
-            if (!candidate.TryReadPosition(position, out var predecessor)) return null;
-            if (predecessor is null) return revision;
-            await WaitForEitherDeleteAsync(predecessor, candidate.Key, revision, cancellationToken).ConfigureAwait(false);
+            joined = await _search.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
+                .ConfigureAwait(false);
+            if (!candidate.TryReadPosition(joined.Position!, out var predecessor)) return null;
+            if (predecessor is null) return joined.Revision;
+            await WaitForEitherDeleteAsync(predecessor, candidate.Key, joined.Revision, cancellationToken).ConfigureAwait(false);
             position = null;
         }
     }
@@ -58,6 +62,9 @@ internal sealed class CandidateQueue(QuorumStore store)
     {
         var interval = new KeyInterval(key.Memory, default);
         await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, cancellationToken).ConfigureAwait(false))
-            if (changes.Changes[0].IsDelete) return;
+        {
+            // A key that was overwritten without its lease has left the queue too.
+            if (changes.Changes[0].Entry is not { } entry || !CandidateKey.IsNamedAfter(key.Span, entry.Lease)) return;
+        }
     }
 }

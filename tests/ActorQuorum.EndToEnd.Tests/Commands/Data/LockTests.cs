@@ -77,10 +77,13 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await using var second = Lock("busy");
         await second.WaitForOutputAsync("aq: waiting for the lock busy, held by busy/");
         await second.WaitForOutputAsync($" ({Environment.MachineName}, process {holder.Id})");
+    }
 
-        (await CliProcess.RunAsync("put", "blocked/settings", "1", "--endpoints", _cluster.Endpoints)).ExitCode.ShouldBe(0);
-        await using var blocked = Lock("blocked");
-        await blocked.WaitForOutputAsync("aq: waiting for the lock blocked: the key blocked/settings is blocking it.");
+    [Fact]
+    public async Task A_data_key_does_not_block_a_lock()
+    {
+        (await CliProcess.RunAsync("put", "orders/1", "1", "--endpoints", _cluster.Endpoints)).ExitCode.ShouldBe(0);
+        (await CliProcess.RunAsync(Lock("orders", "--wait", "30s", "--", "true"))).ExitCode.ShouldBe(0);
     }
 
     [Fact]
@@ -117,14 +120,14 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await using var cluster = new RealCluster(3);
         await cluster.StartAsync();
         await using var process = CliProcess.Start(
-            "lock", "lost", "--ttl", "8s", "--endpoints", cluster.Endpoints, "--", "sh", "-c", "echo $$; exec sleep 300");
+            "lock", "lost", "--ttl", "8s", "--endpoints", cluster.Endpoints, "--", "sh", "-c", "sleep 300 >/dev/null 2>&1 & echo $!; wait");
         await Eventually.HoldsAsync("the command runs", () => process.Output.Length > 0, process.ToString);
 
         foreach (var node in cluster.Nodes.Take(2)) await node.KillAsync();
 
         (await process.WaitForExitAsync()).ShouldBe(1, process.ToString());
         process.Errors.ShouldStartWith("aq: lost the lock lost: ");
-        Directory.Exists($"/proc/{process.Output.Trim()}").ShouldBeFalse("the command has exited");
+        Directory.Exists($"/proc/{process.Output.Trim()}").ShouldBeFalse("the child of the command has exited");
     }
 
     [Fact]

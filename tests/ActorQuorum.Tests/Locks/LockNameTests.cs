@@ -1,0 +1,66 @@
+using ActorQuorum.DistributedLock;
+using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.PublicApi;
+
+namespace ActorQuorum.Tests.Locks;
+
+public sealed class LockNameTests : IAsyncLifetime
+{
+    private static readonly QuorumLockOptions s_longLease = new() { TimeToLive = TimeSpan.FromMinutes(10) };
+    private InMemoryCluster _cluster = null!;
+
+    private QuorumNode Node => _cluster["n1"];
+
+    public async Task InitializeAsync() => _cluster = await InMemoryCluster.StartAsync(1);
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task Data_keys_do_not_block_a_lock()
+    {
+        await using var locks = new QuorumLocks(Node.Store, s_longLease);
+        var lease = await Node.Leases.GrantAsync(TimeSpan.FromMinutes(10)).InTime();
+        foreach (var key in (string[])["orders/", "orders/1", "orders/694da2857b66c955"]) await Node.Store.PutAsync(key, "").InTime();
+        foreach (var key in (string[])["orders/2", "orders/new", $"orders/1/{lease:x}"]) await Node.Store.PutAsync(key, "", lease).InTime();
+
+        (await locks.FindHolderAsync("orders", default).InTime()).ShouldBeNull();
+        (await locks.TryAcquireAsync("orders").InTime()).ShouldNotBeNull();
+        (await locks.FindHolderAsync("orders", default).InTime()).ShouldNotBeNull().Id.ShouldNotBe(lease);
+    }
+
+    /// <summary>The keys are those of etcd's clients for Go and Node.js, and of earlier releases.</summary>
+    [Theory]
+    [InlineData("ff", 255)]
+    [InlineData("ff-1a", 255)]
+    [InlineData("255", 255)]
+    [InlineData("-ff", -255)]
+    [InlineData("694da2857b66c955", 255)]
+    public async Task Another_client_holds_its_lock_among_many_data_keys(string suffix, long lease)
+    {
+        await using var locks = new QuorumLocks(Node.Store, s_longLease);
+        await Node.Leases.GrantAsync(TimeSpan.FromMinutes(10), lease).InTime();
+        await Node.Store.PutAsync($"orders/{suffix}", "", lease).InTime();
+        await Task.WhenAll(Enumerable.Range(0, CandidateSearch.PageKeys + 1).Select(i => Node.Store.PutAsync($"orders/0{i}", ""))).InTime();
+
+        (await locks.TryAcquireAsync("orders").InTime()).ShouldBeNull();
+        var waiting = locks.AcquireAsync("orders");
+        await Node.Leases.RevokeAsync(lease).InTime();
+        (await waiting.InTime()).IsHeld.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task Each_name_of_a_distributed_lock_is_a_lock_of_its_own()
+    {
+        await using var locks = new QuorumLocks(Node.Store, s_longLease);
+        var provider = new QuorumDistributedLockProvider(locks);
+        var longName = new string('x', QuorumLocks.MaxNameBytes);
+        string[] names = ["a/b/c", "a/b", "a//", "a/", "a", "A", "a%2Fb", "/", "\0", "", longName, longName + "1", longName + "2"];
+        foreach (var name in names) (await provider.CreateLock(name).TryAcquireAsync().AsTask().InTime()).ShouldNotBeNull(name);
+        foreach (var name in names) (await provider.CreateLock(name).TryAcquireAsync().AsTask().InTime()).ShouldBeNull(name);
+
+        // Earlier releases and etcd's clients look for this key.
+        (await Node.Store.RangeAsync(StoreRange.StartingWith("a/b/c/")).InTime()).Count.ShouldBe(1);
+    }
+}
