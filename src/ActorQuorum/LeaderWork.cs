@@ -64,7 +64,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         {
             try
             {
-                await Task.Delay(owner._delay(), owner._time, _leading.Token).ConfigureAwait(false);
+                await LeaderDelay.WaitAsync(owner._delay(), owner._time, _leading.Token).ConfigureAwait(false);
                 await owner._work(role, _leading.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (_leading.IsCancellationRequested)

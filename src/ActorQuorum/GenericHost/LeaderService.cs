@@ -9,8 +9,8 @@ namespace ActorQuorum.GenericHost;
 /// restarted with exponential backoff.
 /// </summary>
 internal sealed class LeaderService<T>(
-    QuorumNode node, IServiceScopeFactory scopes, ILogger<LeaderService<T>> log, TimeProvider? time = null)
-    : BackgroundService
+    QuorumNode node, IServiceProvider services, ILogger<LeaderService<T>> log, TimeProvider? time = null)
+    : BackgroundService, IHostedLifecycleService
     where T : class, IHostedService
 {
     private static readonly TimeSpan s_firstPause = TimeSpan.FromSeconds(1);
@@ -18,6 +18,21 @@ internal sealed class LeaderService<T>(
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Stops the service early if the node was registered after it. The host stops services in reverse order, so the node would otherwise
+    /// hand over its leadership while the service is still running.
+    /// </summary>
+    public Task StoppingAsync(CancellationToken cancellationToken) =>
+        services.GetServices<IHostedService>().SkipWhile(service => service != this).OfType<QuorumService>().Any()
+            ? StopAsync(cancellationToken)
+            : Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         node.WhileLeadingAsync((role, leadershipToken) => RunUntilDoneAsync(new(role.Term), leadershipToken), stoppingToken);
@@ -51,7 +66,7 @@ internal sealed class LeaderService<T>(
     {
         try
         {
-            await using var scope = scopes.CreateAsyncScope();
+            await using var scope = services.CreateAsyncScope();
             scope.ServiceProvider.GetRequiredService<LeaderScope>().Term = term;
             var service = scope.ServiceProvider.GetRequiredService<T>();
             try

@@ -163,6 +163,20 @@ public sealed class LeaderServiceTests
         events.ShouldBe(["start", "stop"]);
     }
 
+    [Fact]
+    public async Task A_service_that_was_registered_before_its_node_still_stops_first()
+    {
+        await using var cluster = new InMemoryCluster(1);
+        var events = new ConcurrentQueue<string>();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(events).AddLeaderHostedService<LastWords>().AddActorQuorum(cluster.Options("n1"));
+        using var host = builder.Build();
+        await host.StartAsync().InTime();
+        await Eventually.ShouldBeAsync(() => events.Count == 1, "the service starts");
+        await host.StopAsync().InTime();
+        events.ShouldBe(["start", "stop"]);
+    }
+
     private static async Task<IHost> StartAsync(NodeOptions options, Action<IServiceCollection> configure, ILoggerFactory? log = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
@@ -258,6 +272,22 @@ public sealed class LeaderServiceTests
         {
             observedTerm.SetResult(repository.Term);
             return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Needs its node while it stops.</summary>
+    private sealed class LastWords(QuorumNode node, ConcurrentQueue<string> events) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            events.Enqueue("start");
+            return Task.CompletedTask;
+        }
+
+        public async Task StopAsync(CancellationToken cancellationToken)
+        {
+            for (var i = 0; i < 20; i++) await node.Store.PutAsync("k", "v", cancellationToken);
+            events.Enqueue("stop");
         }
     }
 

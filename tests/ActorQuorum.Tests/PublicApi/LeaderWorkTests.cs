@@ -89,6 +89,22 @@ public sealed class LeaderWorkTests
         await work.InTime();
     }
 
+    [Fact]
+    public async Task Work_does_not_start_right_after_a_pause_during_its_delay()
+    {
+        var (time, delay, runs, ended) = (new ManualTime(), TimeSpan.FromSeconds(3), 0, new TaskCompletionSource());
+        var work = new LeaderWork((_, _) => Task.FromResult(Interlocked.Increment(ref runs)), () => delay, time)
+            .RunAsync(_ => RolesAsync(ended.Task), CancellationToken.None);
+        await Eventually.ShouldBeAsync(() => time.Waiting.Contains(delay), "the start delay is running");
+
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        await Eventually.ShouldBeAsync(() => runs > 0 || time.Waiting.Contains(delay), "the delay has ended");
+        ended.SetResult();
+        await work.InTime();
+        runs.ShouldBe(0);
+    }
+
     /// <summary>Terms restart at 1 in each new cluster, so a node can be the leader twice with the same term number.</summary>
     [Fact]
     [Trait("Issue", "16.3")]

@@ -1,0 +1,22 @@
+namespace ActorQuorum;
+
+/// <summary>The wait between winning an election and starting the leader's work.</summary>
+internal static class LeaderDelay
+{
+    private const int MaxWaits = 3;
+
+    /// <summary>
+    /// Waits again if the wait took much longer than planned. The process was then paused, and needs time to learn of a newer leader.
+    /// </summary>
+    public static async Task WaitAsync(TimeSpan delay, TimeProvider time, CancellationToken leadership)
+    {
+        for (var i = 0; i < MaxWaits && delay > TimeSpan.Zero; i++)
+        {
+            var start = time.GetTimestamp();
+            await Task.Delay(delay, time, leadership).ConfigureAwait(false);
+            if (time.GetElapsedTime(start) < delay * 1.5) break;
+        }
+
+        leadership.ThrowIfCancellationRequested();
+    }
+}
