@@ -32,6 +32,15 @@ internal sealed record ScriptRole(bool IsLeader, string Leader, Fence Fence)
     /// </summary>
     public Fence InitialFence { get; init; } = Fence;
 
+    /// <summary>How long on-leader waits, so that a former leader can end its work first.</summary>
+    public TimeSpan StartDelay { get; init; }
+
+    public bool IsOnlyMember { get; init; }
+
+    /// <summary>Adapts the role to a Raft cluster. A partitioned former leader can take two election timeouts to step down.</summary>
+    public ScriptRole InCluster(int members, TimeSpan electionTimeout) =>
+        members > 1 ? this with { StartDelay = electionTimeout * 2 } : this with { IsOnlyMember = true };
+
     /// <summary>Whether a script must run for this role.</summary>
     /// <param name="before">The role for which a script last ran, or null if no script has run yet.</param>
     /// <remarks>

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using ActorQuorum.ChildProcesses;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Roles;
@@ -21,28 +22,45 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     /// <summary>How long to wait for a killed process to exit. A process that is blocked on faulty hardware may never exit.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(2);
 
-    public async Task RunAsync(RoleScript script, ScriptRole role)
+    private ScriptProcesses? _leaderProcesses;
+
+    /// <summary>Runs a script. Calls must not overlap.</summary>
+    /// <param name="script">The script.</param>
+    /// <param name="role">The role that the script sees.</param>
+    /// <param name="leadership">Stops the script and its descendants.</param>
+    public async Task RunAsync(RoleScript script, ScriptRole role, CancellationToken leadership = default)
     {
-        var startedAt = time.GetTimestamp();
-        using var process = await TryStartAsync(script, role).ConfigureAwait(false);
+        var (startedAt, processes) = (time.GetTimestamp(), new ScriptProcesses());
+        using var process = await TryStartAsync(script, role, processes).ConfigureAwait(false);
         if (process is null) return;
+        if (role.IsLeader) _leaderProcesses = processes;
         logger.LogInformation("{Node} is running {Script} {Path} ({Fence})", node, script.Name, script.Path, role.Fence.ToString());
         using var outputEnd = new CancellationTokenSource();
         var output = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
             ReadAsync(process.StandardError.BaseStream, script.Name, LogLevel.Warning, outputEnd.Token));
-        var hasExited = await WaitOrKillAsync(process, script).ConfigureAwait(false);
+        var hasExited = await WaitOrKillAsync(process, script, processes, leadership).ConfigureAwait(false);
         await Task.WhenAny(output, Task.Delay(OutputTimeout, CancellationToken.None)).ConfigureAwait(false);
         await outputEnd.CancelAsync().ConfigureAwait(false);
         await output.ConfigureAwait(false);
         if (hasExited) LogExit(script, process.ExitCode, time.GetElapsedTime(startedAt));
     }
 
-    private async Task<Process?> TryStartAsync(RoleScript script, ScriptRole role)
+    /// <summary>Ends the background processes of the last on-leader script.</summary>
+    public async Task EndLeaderProcessesAsync()
+    {
+        if (Interlocked.Exchange(ref _leaderProcesses, null) is not { } processes || !ProcessEntry.IsSupported) return;
+        if (await processes.TerminateBackgroundAsync().ConfigureAwait(false) is [_, ..] left)
+            logger.LogError("{Node} on-leader left processes that could not be killed: {Ids}", node, string.Join(", ", left));
+    }
+
+    private async Task<Process?> TryStartAsync(RoleScript script, ScriptRole role, ScriptProcesses processes)
     {
         try
         {
-            var process = await StartAsync(StartInfo(script, role)).ConfigureAwait(false);
+            var info = StartInfo(script, role);
+            info.Environment[ScriptProcesses.Variable] = processes.Id;
+            var process = await StartAsync(info).ConfigureAwait(false);
 
             // Without this, the script could read the input of the node's terminal.
             process.StandardInput.Close();
@@ -93,36 +111,41 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         return start;
     }
 
-    private async Task<bool> WaitOrKillAsync(Process process, RoleScript script)
+    private async Task<bool> WaitOrKillAsync(Process process, RoleScript script, ScriptProcesses processes, CancellationToken leadership)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
-        try
-        {
-            await process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
-            return true;
-        }
-        catch (OperationCanceledException)
-        {
-            await KillAsync(process, script).ConfigureAwait(false);
-            return false;
-        }
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, leadership);
+        await process.WaitForExitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (process.HasExited) return true;
+
+        var isLate = deadline.IsCancellationRequested;
+        var cause = isLate ? $"did not exit within {timeout}" : "was still running when the leadership ended";
+        if (await KillAsync(process, processes, isLate).ConfigureAwait(false) is { } reason)
+            logger.LogError("{Node} {Script} {Cause} and could not be killed: {Reason}", node, script.Name, cause, reason);
+        else
+            logger.Log(
+                isLate ? LogLevel.Error : LogLevel.Warning,
+                "{Node} {Script} {Cause}, so it was killed with its child processes", node, script.Name, cause);
+        return false;
     }
 
-    private async Task KillAsync(Process process, RoleScript script)
+    /// <returns>The reason why the script could not be killed, or null.</returns>
+    private static async Task<string?> KillAsync(Process process, ScriptProcesses processes, bool isLate)
     {
         try
         {
-            process.Kill(entireProcessTree: true);
+            if (!ProcessEntry.IsSupported)
+                process.Kill(entireProcessTree: true);
+            else if (await (isLate ? processes.KillAsync(process) : processes.TerminateAsync(process)).ConfigureAwait(false)
+                is [_, ..] left)
+                return $"these processes are still running: {string.Join(", ", left)}";
             using var killDeadline = new CancellationTokenSource(KillTimeout);
             await process.WaitForExitAsync(killDeadline.Token).ConfigureAwait(false);
-            logger.LogError(
-                "{Node} {Script} did not exit within {Timeout}, so it was killed with its child processes", node, script.Name, timeout);
+            return null;
         }
         catch (Exception e) when (e is Win32Exception or InvalidOperationException or AggregateException or OperationCanceledException)
         {
-            logger.LogError(
-                "{Node} {Script} did not exit within {Timeout} and could not be killed: {Reason}",
-                node, script.Name, timeout, e.Message);
+            return e.Message;
         }
     }
 

@@ -100,7 +100,7 @@ public sealed class RoleScriptsTests
             _scripts.ReportRole(Leader(term));
         }
 
-        _started.Count.ShouldBe(1, "the running script is not stopped");
+        _started.Count.ShouldBe(1, "the next script waits for the running one");
         await FinishScriptAsync();
         await WaitForStartsAsync(2);
         await FinishScriptAsync();
@@ -181,7 +181,7 @@ public sealed class RoleScriptsTests
     [Fact]
     public async Task A_failed_script_does_not_prevent_later_ones()
     {
-        var scripts = new RoleScripts("n1", new("up", "/up"), new("down", "/down"), (script, role) =>
+        var scripts = new RoleScripts("n1", new("up", "/up"), new("down", "/down"), (script, _, _) =>
         {
             _started.Enqueue(script.Name);
             throw new IOException("broken");
@@ -207,6 +207,23 @@ public sealed class RoleScriptsTests
         _started.ShouldBe(["up n1 1", "up n1 3"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_leader_script_waits_two_election_timeouts_and_runs_only_if_the_leadership_lasts(bool isDeposed)
+    {
+        var time = new ManualTime();
+        var scripts = new RoleScripts("n1", new("up", "/up"), new("down", "/down"), RunAsync, _log) { Time = time };
+        scripts.ReportRole(Leader(1).InCluster(members: 3, electionTimeout: TimeSpan.FromSeconds(1)));
+        await Eventually.ShouldBeAsync(() => time.Waiting.Contains(TimeSpan.FromSeconds(2)), "the start delay is running");
+
+        if (isDeposed) scripts.ReportRole(Follower("n2", 2));
+        time.Advance(TimeSpan.FromSeconds(2));
+
+        await scripts.Idle.InTime();
+        _started.ShouldBe([isDeposed ? "down n2 2" : "up n1 1"]);
+    }
+
     private static ScriptRole Leader(int term) => new(true, "n1", Fence.FromTerm(term));
 
     private static ScriptRole Follower(string leader, int term) => new(false, leader, Fence.FromTerm(term));
@@ -220,7 +237,7 @@ public sealed class RoleScriptsTests
         }
     }
 
-    private async Task RunAsync(RoleScript script, ScriptRole role)
+    private async Task RunAsync(RoleScript script, ScriptRole role, CancellationToken leadership)
     {
         _maxConcurrency = Math.Max(_maxConcurrency, Interlocked.Increment(ref _concurrency));
         _started.Enqueue($"{script.Name} {role.Leader} {role.Fence.Number}");

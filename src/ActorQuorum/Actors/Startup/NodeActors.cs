@@ -74,7 +74,9 @@ internal sealed class NodeActors
         tally.AppliedIndex = setup.Durable.Snapshot.Index;
         (tally.Revision, tally.CompactedRevision) = (setup.Machine.Revision, setup.Machine.Compacted);
         (tally.StateSizeBytes, tally.StateQuotaBytes) = (setup.Machine.SizeBytes, setup.QuotaBytes);
-        if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(view.RoleAt(change));
+        if (setup.Roles is { } scripts)
+            view.RoleChanged += change =>
+                scripts.ReportRole(view.RoleAt(change).InCluster(view.Status.Members.Count, setup.Election.Timeout));
         var core = new RaftCore(setup.ToRaftOptions(), setup.Durable, context.Now);
         view.Core = CoreStatus.From(core);
         var pending = CreatePendingRequests(setup);
