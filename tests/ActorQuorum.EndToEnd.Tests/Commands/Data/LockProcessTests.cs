@@ -10,6 +10,9 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     private const string Worker = "sh -c 'echo worker $$; exec sleep 150 >/dev/null 2>&1'";
     private const string StubbornWorker = "sh -c 'trap \"\" TERM; echo worker $$; exec sleep 150 >/dev/null 2>&1'";
 
+    // Closes the output first, so that a shell that wrongly survives cannot block the end of a test.
+    private const string ReadLine = "exec >/dev/null 2>&1; read line";
+
     private readonly string _name = Guid.NewGuid().ToString("n");
     private int _worker;
 
@@ -22,9 +25,9 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
 
     [Theory]
     [InlineData($"{Worker}; true", Signals.Terminate)]
-    [InlineData($"(env -i setsid {Worker} &); read line", Signals.Terminate)]
-    [InlineData($"{Worker}; true", Signals.Kill)]
-    [InlineData($"(setsid {StubbornWorker} &); read line", Signals.Stop)]
+    [InlineData($"(env -i setsid {Worker} &); {ReadLine}", Signals.Terminate)]
+    [InlineData($"{Worker} & {ReadLine}", Signals.Kill)]
+    [InlineData($"(setsid {StubbornWorker} &); {ReadLine}", Signals.Stop)]
     public async Task A_signal_to_aq_ends_all_descendants_before_the_next_holder_starts(string script, int signal)
     {
         await using var holder = await StartAsync(script, timeToLive: signal == Signals.Terminate ? "60s" : "8s");
@@ -63,7 +66,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     [Fact]
     public async Task The_command_ends_if_its_parent_is_killed()
     {
-        await using var holder = await StartAsync($"{Worker} & read line; kill -9 $PPID; wait");
+        await using var holder = await StartAsync($"{Worker} & {ReadLine}; kill -9 $PPID; wait");
 
         holder.Type("");
 
@@ -73,7 +76,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     [Fact]
     public async Task A_deleted_key_ends_the_command_and_its_descendants()
     {
-        await using var holder = await StartAsync($"{StubbornWorker} & read line");
+        await using var holder = await StartAsync($"{StubbornWorker} & {ReadLine}");
 
         await RunAsync("del", $"{_name}/", "--prefix");
 
