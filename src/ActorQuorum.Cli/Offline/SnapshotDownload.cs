@@ -45,11 +45,12 @@ internal static class SnapshotDownload
                     await file.WriteAsync(piece.Blob.Memory, cancellationToken);
                 }, cancellationToken);
                 if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, "the snapshot download was incomplete");
-                file.Flush(flushToDisk: true);
+                PlatformCalls.FlushData(file.SafeFileHandle, part);
             }
 
             _ = SnapshotContent.ReadAndVerify(part);
             File.Move(part, path);
+            PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }
         finally
         {

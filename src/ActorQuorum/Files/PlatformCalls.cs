@@ -3,10 +3,15 @@ using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Files;
 
-/// <summary>System calls that .NET does not offer.</summary>
+/// <summary>
+/// System calls that .NET does not offer. On Unix, this includes flushes, because <see cref="RandomAccess.FlushToDisk"/> ignores errors.
+/// </summary>
 internal static partial class PlatformCalls
 {
     private const int Interrupted = 4;
+    private const int InvalidArgument = 22;
+    private const int NotATerminal = 25;
+    private const int FullSync = 51;
     private const int LockExclusive = 2;
     private const int LockNonBlocking = 4;
 
@@ -16,19 +21,10 @@ internal static partial class PlatformCalls
     /// <summary>Makes the data of a file durable, with the metadata that is needed to read it.</summary>
     public static void FlushData(SafeFileHandle file, string path)
     {
-        if (!OperatingSystem.IsLinux())
-        {
+        if (OperatingSystem.IsWindows())
             RandomAccess.FlushToDisk(file);
-            return;
-        }
-
-        while (FDataSync(file) != 0)
-        {
-            // Retry after EINTR. Any other failure is fatal.
-            int error = Marshal.GetLastPInvokeError();
-            if (error != Interrupted)
-                throw new IOException($"Flushing {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
-        }
+        else
+            ThrowIfFailed(OperatingSystem.IsLinux() ? Call(FDataSync, file) : FlushAll(file), path);
     }
 
     /// <summary>Makes a directory's entries durable. This is unnecessary on Windows, because NTFS journals them.</summary>
@@ -44,7 +40,15 @@ internal static partial class PlatformCalls
             throw new IOException($"Opening the directory {directory} to flush it failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
         }
 
-        RandomAccess.FlushToDisk(handle);
+        FlushDirectory(handle, directory);
+    }
+
+    /// <summary>Flushes an open directory on Unix. Some network file systems cannot flush directories, which is not an error.</summary>
+    public static void FlushDirectory(SafeFileHandle directory, string path)
+    {
+        int error = FlushAll(directory);
+        if (!IsUnsupported(error))
+            ThrowIfFailed(error, path);
     }
 
     /// <summary>Takes the advisory lock of an open file. Returns false if it is already locked.</summary>
@@ -57,6 +61,44 @@ internal static partial class PlatformCalls
             ? false
             : throw new IOException($"Locking {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
     }
+
+    /// <summary>Flushes data and metadata, and returns the error number or zero.</summary>
+    private static int FlushAll(SafeFileHandle file)
+    {
+        // On macOS, fsync leaves the data in the drive's cache. It is only a fallback for file systems without F_FULLFSYNC.
+        if (OperatingSystem.IsMacOS() && Call(static handle => Control(handle, FullSync), file) is var error && !IsUnsupported(error))
+            return error;
+        return Call(FSync, file);
+    }
+
+    /// <summary>Returns the error number or zero. Only EINTR is retried, because a flush after a failed one can falsely succeed.</summary>
+    private static int Call(Func<SafeFileHandle, int> flush, SafeFileHandle file)
+    {
+        while (flush(file) == -1)
+        {
+            int error = Marshal.GetLastPInvokeError();
+            if (error != Interrupted)
+                return error;
+        }
+
+        return 0;
+    }
+
+    /// <summary>Whether the error is EINVAL, ENOTTY or ENOTSUP (95 on Linux, 45 on macOS).</summary>
+    private static bool IsUnsupported(int error) =>
+        error is InvalidArgument or NotATerminal || error == (OperatingSystem.IsLinux() ? 95 : 45);
+
+    private static void ThrowIfFailed(int error, string path)
+    {
+        if (error != 0)
+            throw new IOException($"Flushing {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
+    }
+
+    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static partial int FSync(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(SafeFileHandle file, int command);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int FDataSync(SafeFileHandle file);

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.Log;
+using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Tests.Storage;
 
@@ -78,6 +79,22 @@ public sealed class LocalFileSystemTests : IDisposable
         using IFile device = _files.Open("/dev/full", create: false);
 
         Should.Throw<IOException>(device.Flush).Message.ShouldContain("Flushing /dev/full failed");
+    }
+
+    [SkippableFact]
+    public void A_failed_flush_of_a_directory_is_an_error()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "Windows cannot flush directories.");
+        using var notOpen = new SafeFileHandle(int.MaxValue - 1, ownsHandle: false);
+
+        Should.Throw<IOException>(() => PlatformCalls.FlushDirectory(notOpen, "log")).Message.ShouldContain("Flushing log failed");
+    }
+
+    [SkippableFact]
+    public void A_file_system_that_cannot_flush_directories_is_accepted()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux has /proc.");
+        Should.NotThrow(() => _files.FlushDirectory("/proc"));
     }
 
     [Fact]
