@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
 /// An in-memory disk that can lose unflushed data, tear writes, fill up, fail and become corrupted. The seed determines what
-/// survives a crash. This class is not thread-safe.
+/// survives a crash. As on Windows, a file can be open for writing only once at a time. This class is not thread-safe.
 /// </summary>
 internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxValue) : IFileSystem
 {
@@ -15,6 +15,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private readonly SortedSet<string> _directories = new(StringComparer.Ordinal);
     private readonly List<NameChange> _unsyncedNames = [];
     private readonly HashSet<string> _locks = [];
+    private readonly HashSet<DiskContent> _openForWriting = [];
     private SortedDictionary<string, DiskContent> _names = new(StringComparer.Ordinal);
     private SortedDictionary<string, DiskContent> _durableNames = new(StringComparer.Ordinal);
     private int _boots;
@@ -52,6 +53,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         _boots++;
         _locks.Clear();
+        _openForWriting.Clear();
         CancelFaults();
         if (mode == CrashMode.ProcessOnly)
         {
@@ -120,8 +122,14 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             Change(new NameChange(null, path, content));
         }
 
-        return new OpenFile(this, path, content);
+        return _openForWriting.Add(content)
+            ? new OpenFile(this, path, content, canWrite: true)
+            : throw new IOException($"{path} is already open for writing.");
     }
+
+    public IFile OpenRead(string path) => _names.TryGetValue(path, out DiskContent? content)
+        ? new OpenFile(this, path, content, canWrite: false)
+        : throw new FileNotFoundException($"There is no file {path}.", path);
 
     public void Rename(string from, string to)
     {
@@ -194,7 +202,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         }
     }
 
-    private sealed class OpenFile(SimulatedDisk disk, string path, DiskContent content) : IFile
+    private sealed class OpenFile(SimulatedDisk disk, string path, DiskContent content, bool canWrite) : IFile
     {
         private readonly int _boot = disk._boots;
         private bool _isClosed;
@@ -203,7 +211,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Append(ReadOnlySpan<byte> bytes)
         {
-            ThrowIfClosed();
+            ThrowIfNotWritable();
             disk.Step("write " + path);
             long bytesWritten = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.GetFreeBytes(path)));
             content.Append(bytes[..(int)bytesWritten]);
@@ -215,14 +223,14 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Preallocate(int bytes)
         {
-            ThrowIfClosed();
+            ThrowIfNotWritable();
             disk.Step("prepare " + path);
             if (disk.GetFreeBytes(path) > bytes) content.Prepare(bytes);
         }
 
         public void Trim()
         {
-            ThrowIfClosed();
+            ThrowIfNotWritable();
             content.Prepare(0);
         }
 
@@ -237,7 +245,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Flush()
         {
-            ThrowIfClosed();
+            ThrowIfNotWritable();
             disk.Step("flush " + path);
             if (disk._failNextFlush)
             {
@@ -249,7 +257,19 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             content.Flush();
         }
 
-        public void Dispose() => _isClosed = true;
+        public void Dispose()
+        {
+            if (canWrite && !_isClosed && _boot == disk._boots)
+                disk._openForWriting.Remove(content);
+            _isClosed = true;
+        }
+
+        private void ThrowIfNotWritable()
+        {
+            ThrowIfClosed();
+            if (!canWrite)
+                throw new UnauthorizedAccessException($"{path} is open only for reading.");
+        }
 
         private void ThrowIfClosed()
         {

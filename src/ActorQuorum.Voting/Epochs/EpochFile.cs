@@ -73,7 +73,7 @@ internal sealed class EpochFile : IEpochStore
     private VotingEpoch Read()
     {
         var path = Path.Combine(_directory, Name);
-        using var file = _files.Open(path, create: false);
+        using var file = _files.OpenRead(path);
         var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw Damaged(path)];
         if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
 

@@ -273,7 +273,7 @@ internal sealed class DataDirectory : IDisposable
     {
         try
         {
-            using IFile file = files.Open(Path.Combine(path, HolderName), create: false);
+            using IFile file = files.OpenRead(Path.Combine(path, HolderName));
             byte[] bytes = new byte[HolderBytes];
             string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes)).Trim();
             return text.Length == 0 || text.Any(digit => !char.IsAsciiDigit(digit)) ? "" : $" (PID {text})";

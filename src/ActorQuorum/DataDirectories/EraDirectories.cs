@@ -55,7 +55,7 @@ internal static class EraDirectories
         {
             if (SegmentHeader.ParseFileName(segment) is not { } number) continue;
             if (name != LogName || number != 1) return true;
-            using var file = files.Open(Path.Combine(directory, segment), create: false);
+            using var file = files.OpenRead(Path.Combine(directory, segment));
             if (file.Length > SegmentHeader.SizeBytes) return true;
         }
 

@@ -41,7 +41,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public static IdentityFile Read(IFileSystem files, string directory)
     {
         string path = Path.Combine(directory, Name);
-        using IFile file = files.Open(path, create: false);
+        using IFile file = files.OpenRead(path);
         if (file.Length > MaxFileBytes)
             throw Damaged(path);
         byte[] bytes = new byte[file.Length];

@@ -36,7 +36,7 @@ internal static class JoinFile
 
         if (!names.Contains(Name)) return null;
         var path = Path.Combine(directory, Name);
-        using var file = files.Open(path, create: false);
+        using var file = files.OpenRead(path);
         if (file.Length > MaxFileBytes) throw Damaged(path);
         var bytes = new byte[file.Length];
         if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);

@@ -28,7 +28,7 @@ internal static class NewerFormatCheck
     {
         try
         {
-            using var reader = new SnapshotReader(files.Open(path, create: false), path, withHash: false);
+            using var reader = new SnapshotReader(files.OpenRead(path), path, withHash: false);
             _ = KeyValueRestore.ReadHead(reader);
         }
         catch (SnapshotDamagedException)
@@ -38,7 +38,7 @@ internal static class NewerFormatCheck
 
     private static void CheckSegment(IFileSystem files, string path, ref byte[] buffer)
     {
-        using IFile file = files.Open(path, create: false);
+        using IFile file = files.OpenRead(path);
         int length = (int)Math.Min(file.Length, WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes);
         if (buffer.Length < length)
             buffer = GC.AllocateUninitializedArray<byte>(length);

@@ -14,10 +14,14 @@ internal interface IFileSystem
 
     /// <summary>
     /// Opens a file for reading and appending. If <paramref name="create"/> is true, a missing file is created. The new file is durable
-    /// only after <see cref="FlushDirectory"/>.
+    /// only after <see cref="FlushDirectory"/>. On Windows, a file can have only one such handle at a time.
     /// </summary>
     /// <exception cref="FileNotFoundException">The file is missing, and <paramref name="create"/> is false.</exception>
     IFile Open(string path, bool create);
+
+    /// <summary>Opens a file only for reading. The file can have other readers and a writer at the same time.</summary>
+    /// <exception cref="FileNotFoundException">The file is missing.</exception>
+    IFile OpenRead(string path);
 
     /// <summary>
     /// Renames a file within its directory, overwriting the target if it exists. Durable only after <see cref="FlushDirectory"/>.

@@ -38,7 +38,7 @@ internal sealed class LocalFile : IFile
     }
 
     public static LocalFile OpenRead(string path) =>
-        new(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, bufferSize: 0));
+        new(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
 
     public long Length { get; private set; }
 

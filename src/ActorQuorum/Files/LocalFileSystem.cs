@@ -31,6 +31,8 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public IFile Open(string path, bool create) => new LocalFile(path, create);
 
+    public IFile OpenRead(string path) => LocalFile.OpenRead(path);
+
     public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
 
     public void Delete(string path) => File.Delete(path);

@@ -40,6 +40,8 @@ internal sealed class MemoryFiles : IFileSystem
         }
     }
 
+    public IFile OpenRead(string path) => Open(path, create: false);
+
     public void Rename(string from, string to)
     {
         lock (_gate)

@@ -104,7 +104,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     private ReadOnlySpan<byte> ReadSegment(string path)
     {
-        using IFile file = files.Open(path, create: false);
+        using IFile file = files.OpenRead(path);
         const long MaxBytes = WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes;
         if (file.Length > MaxBytes)
             throw new StorageDamagedException(path, MaxBytes, $"the segment has {file.Length} bytes, more than the limit");

@@ -146,7 +146,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     {
         lock (_gate)
         {
-            IFile file = Files.Open(snapshot.Path, create: false);
+            IFile file = Files.OpenRead(snapshot.Path);
             _readers[snapshot.Path] = _readers.GetValueOrDefault(snapshot.Path) + 1;
             return file;
         }
@@ -195,7 +195,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     private SnapshotFile Read(string path, IStateMachine machine)
     {
         // Verify only the block checksums. The SHA-256 hash is needed only for files that were copied from elsewhere.
-        IFile file = Files.Open(path, create: false);
+        IFile file = Files.OpenRead(path);
         long sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: false);
         if (reader.Header.ClusterId != ClusterId)

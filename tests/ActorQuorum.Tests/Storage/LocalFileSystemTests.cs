@@ -31,7 +31,7 @@ public sealed class LocalFileSystemTests : IDisposable
         file.Length.ShouldBe(11);
         file.Read(6, read).ShouldBe(5);
         read[..5].ShouldBe("world"u8.ToArray());
-        using IFile again = _files.Open(GetPath("a"), create: false);
+        using IFile again = _files.OpenRead(GetPath("a"));
         again.Length.ShouldBe(11);
     }
 
