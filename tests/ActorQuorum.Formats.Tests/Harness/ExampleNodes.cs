@@ -14,6 +14,8 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
 
     public Gateway this[string name] => _running[name].Gateway;
 
+    public string GetAddress(string name) => _running[name].Server.Address;
+
     public async Task StartAsync(params IEnumerable<string> names)
     {
         foreach (var name in names)

@@ -89,7 +89,7 @@ internal static class SnapshotCommand
         var command = new DocumentedCommand(
             "restore",
             "Creates a data directory from a snapshot. The node becomes a single-node cluster, with a new cluster id and a higher term. "
-            + "You can then add members.",
+            + "Restore only one member, and then add the others to it.",
             "aq snapshot restore backup.snap -c config/n1.conf",
             "aq snapshot restore backup.snap -c config/n1.conf --data-dir data/n1-restored")
         {
@@ -115,7 +115,8 @@ internal static class SnapshotCommand
             $"""
             Restored {options.Name} to {options.DataDirectory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.
             It is now a single-node cluster with id {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
-            Start it, then add members to it.
+            Restore only this member: every restore creates a separate cluster.
+            Start it, add the other members with `aq member add`, and start them with --join and empty data directories.
             """));
         return ExitCode.Ok;
     }

@@ -30,9 +30,26 @@ internal static class StatusCommand
             Print(rows, client.Format(parsed));
             if (rows.All(row => row.Status is null) && rows.Any(row => row.Reason == EtcdClient.NoUserMessage))
                 throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+            ThrowIfSeveralClusters(rows);
             return GetExitCode(rows);
         });
         return command;
+    }
+
+    private static void ThrowIfSeveralClusters(Row[] rows)
+    {
+        string[] clusters =
+        [
+            .. rows.Where(row => row.Status is not null)
+                .GroupBy(row => row.Status!.Header.ClusterId, row => row.Address)
+                .Select(cluster => $"{Show.Id(cluster.Key)} ({string.Join(", ", cluster)})"),
+        ];
+        if (clusters.Length <= 1) return;
+        throw new CommandFailedException(
+            ExitCode.Failed,
+            $"the endpoints belong to {clusters.Length} different clusters, which do not share their data: {string.Join(", ", clusters)}. "
+            + "Check the endpoints. If several members were restored or recovered, keep one of them. "
+            + "Stop and reset the others, add them with `aq member add`, and start them with --join.");
     }
 
     private static async Task<Row> GetRowAsync(EtcdClient etcd, Endpoint endpoint)
