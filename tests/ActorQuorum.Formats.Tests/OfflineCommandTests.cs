@@ -16,6 +16,17 @@ public sealed class OfflineCommandTests
     }
 
     [Fact]
+    public async Task Recover_shows_only_the_term_of_the_last_entry()
+    {
+        using var example = new Example("0.2.0/cluster");
+
+        var output = await Aq.ShouldSucceedAsync("recover", "-c", example.GetConfig("n1"), "--yes");
+
+        output.Split('\n').Where(line => line.StartsWith("has ", StringComparison.Ordinal)).ShouldHaveSingleItem().TrimEnd()
+            .ShouldMatch(@"^has +entries up to index \d+; the last entry has term \d+$");
+    }
+
+    [Fact]
     public async Task Status_fails_if_the_endpoints_belong_to_several_clusters()
     {
         using var example = new Example("0.2.0/cluster");

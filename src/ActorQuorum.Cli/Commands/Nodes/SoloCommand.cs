@@ -46,11 +46,12 @@ internal static class SoloCommand
         command.SetAction(parsed =>
         {
             var options = node.LoadOptions(parsed);
-            return OfflineNode.Run(() => MakeSolo(node, parsed, options, _ =>
+            return OfflineNode.Run(() => MakeSolo(node, parsed, options, state =>
                 $"""
                 WARNING. This creates a new cluster from the data on {options.Name} alone. Continue only if a majority of the members is
-                permanently lost. Choose the surviving node with the highest term, and then the longest log. To compare the nodes, run
-                this command on each of them and answer no. You must reset all other surviving nodes before you start them again.
+                permanently lost. Run this command on each surviving node and answer no. Choose the node whose last entry has the
+                highest term (here {state.LastTerm}). If several have that term, choose the highest index (here {state.LastIndex}).
+                Any other node may lack acknowledged writes. You must reset all other surviving nodes before you start them again.
                 """));
         });
         return command;
@@ -61,7 +62,7 @@ internal static class SoloCommand
     {
         using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
         var state = store.Read();
-        Describe(state.LastIndex, state.LastTerm, state.Term, state.CommittedIndex, state.CommittedIndex == 0
+        Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
         node.Confirm(parsed, warning(state));
@@ -78,7 +79,7 @@ internal static class SoloCommand
         using var connection = running;
         var dump = await running.GetDumpAsync();
         Describe(
-            dump.LastIndex, dump.LastTerm, dump.Term, dump.CommitIndex,
+            dump.LastIndex, dump.LastTerm, dump.CommitIndex,
             $"up to entry {dump.CommitIndex}: committed, according to the running node");
         node.Confirm(parsed, warning(dump.LastIndex));
         var answer = await running.MakeSoloAsync();
@@ -89,10 +90,12 @@ internal static class SoloCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>Prints which entries are known to be committed.</summary>
-    private static void Describe(long lastIndex, long lastTerm, long term, long committed, string certain)
+    /// <summary>
+    /// Prints which entries are known to be committed. The node's current term is left out, because it says nothing about the log.
+    /// </summary>
+    private static void Describe(long lastIndex, long lastTerm, long committed, string certain)
     {
-        Console.WriteLine($"has       entries up to {lastIndex} of term {lastTerm}; the node's term is {term}");
+        Console.WriteLine($"has       entries up to index {lastIndex}; the last entry has term {lastTerm}");
         Console.WriteLine($"certain   {certain}");
         Console.WriteLine(lastIndex > committed
             ? $"uncertain entries {committed + 1} to {lastIndex}: they are kept, but may not have been committed"
