@@ -22,7 +22,8 @@ public sealed partial class QuorumNode : ISoloNode
     /// <remarks>
     /// <para>
     /// The node leaves its cluster for good. It keeps all entries of its log, and gets a new random cluster id and a higher term. Entries
-    /// that the old cluster had not committed are committed in the new one.
+    /// that the old cluster had not committed are committed in the new one. The revision jumps ahead, so that fencing tokens keep rising.
+    /// A watch that resumes at a skipped revision ends with <see cref="Stores.CompactedException"/>.
     /// </para>
     /// <para>
     /// The other members continue if they still have a majority. They list the node as a member until you remove it, but receive
@@ -111,12 +112,13 @@ public sealed partial class QuorumNode : ISoloNode
 
     private void MakeSolo(OfflineNodeStore store)
     {
-        var (before, stored) = (store.Identity.ClusterId, store.Read());
-        var identity = store.MakeSolo(stored, NewIncarnation, NewId, _services.Time.GetUtcNow());
+        var (before, stored, now) = (store.Identity.ClusterId, store.Read(), _services.Time.GetUtcNow());
+        var identity = store.MakeSolo(stored, NewIncarnation, NewId, now);
         _services.Logger.LogWarning(
             "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
             + "It keeps its entries up to {Index}, and continues in term {Term} or later",
-            _options.Name, before, identity.ClusterId, stored.LastIndex, Math.Max(stored.Term, stored.LastTerm) + 1);
+            _options.Name, before, identity.ClusterId, stored.LastIndex, stored.GetNewTerm(now));
+        if (new FreshNumbers(now).ClockWarning is { } warning) _services.Logger.LogWarning("{Node}: {Warning}", _options.Name, warning);
     }
 
     private void Reset(OfflineNodeStore store)

@@ -3,11 +3,21 @@ using ActorQuorum.Formats.Generator.Scenarios;
 using ActorQuorum.Tests.Common;
 
 const string Usage = """
-    usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME
+    usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
+      The scenarios are single, cluster, restore and vote. By default, all of them run.
     """;
 
-if (args is not [var program, var name] || !File.Exists(program) || Path.GetFileName(name) != name)
+Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
+{
+    ["single"] = SingleNodeScenario.RunAsync,
+    ["cluster"] = ClusterScenario.RunAsync,
+    ["restore"] = RestoreScenario.RunAsync,
+    ["vote"] = VoteScenario.RunAsync,
+};
+
+if (args is not [var program, var name, .. var chosen] || !File.Exists(program) || Path.GetFileName(name) != name
+    || !chosen.All(scenarios.ContainsKey))
 {
     Console.Error.WriteLine(Usage);
     return 2;
@@ -23,9 +33,11 @@ if (Path.Exists(target))
 Ports.ThrowIfInUse();
 var build = new Build(Path.GetFullPath(program));
 var examples = new ExampleSet();
-await SingleNodeScenario.RunAsync(build, examples);
-await ClusterScenario.RunAsync(build, examples);
-await VoteScenario.RunAsync(build, examples);
+foreach (var (scenario, run) in scenarios)
+{
+    if (chosen.Length == 0 || chosen.Contains(scenario)) await run(build, examples);
+}
+
 examples.Save(target);
 Console.WriteLine($"Wrote {target}");
 return 0;

@@ -67,7 +67,7 @@ public sealed class StoredExampleTests
         await Aq.ShouldSucceedAsync("solo", "-c", example.GetConfig("n1"), "--yes");
 
         await nodes.StartAsync("n1");
-        await nodes.ShouldAnswerAsync(example.DataAnswers);
+        await nodes.ShouldContinueAsync("n1");
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class StoredExampleTests
         await Aq.ShouldSucceedAsync("recover", "-c", example.GetConfig("n4"), "--yes");
 
         await nodes.StartAsync("n4");
-        await nodes.ShouldAnswerAsync(example.DataAnswers);
+        await nodes.ShouldContinueAsync("n4");
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class StoredExampleTests
         await Aq.ShouldSucceedAsync("snapshot", "restore", example.Backup, "-c", example.GetConfig("n1"));
 
         await nodes.StartAsync("n1");
-        await nodes.ShouldAnswerAsync(example.DataAnswers);
+        await nodes.ShouldContinueAsync("n1");
     }
 
     [Theory]

@@ -14,7 +14,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("Solo", "solo keeps its term",
-            new Edit(Solo, "Math.Max(current.State.Term, current.LastTerm) + 1;", "Math.Max(current.State.Term, current.LastTerm);")),
+            new Edit(Solo, "current.LastTerm) + 1, minTerm);", "current.LastTerm), 0 * minTerm);")),
         Bug("Solo", "solo keeps its cluster id",
             new Edit(Store, "ClusterId = DataDirectory.NextNonZero(newClusterId),", "ClusterId = Identity.ClusterId,")),
         Bug("Solo", "solo keeps the members",

@@ -17,7 +17,7 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("watch rereads old revisions after waking up",
             new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
         Bug("watch from a future revision starts immediately",
-            new Edit(Hub, "from > 0 ? from :", "from > 0 ? Math.Min(from, _source.History.Revision + 1) :")),
+            new Edit(Watch, "from > 0 ? from :", "from > 0 ? Math.Min(from, hub.Source.History.Revision + 1) :")),
         Bug("watches not notified of an installed snapshot", new Edit(Store, "Watches.ReplaceSource(index.History, _compacted);", "")),
         Bug("snapshot loses the change at the compacted revision",
             new Edit(Restore, "if (revision >= _compacted &&", "if (revision > _compacted &&")),

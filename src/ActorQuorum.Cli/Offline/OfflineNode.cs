@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 
 namespace ActorQuorum.Cli.Offline;
@@ -22,6 +23,11 @@ internal sealed class OfflineNode
 
     /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
     public static ulong NewIncarnation() => QuorumNode.NewIncarnation(TimeProvider.System);
+
+    public static void WarnAboutClock(FreshNumbers numbers)
+    {
+        if (numbers.ClockWarning is { } warning) Console.Error.WriteLine($"WARNING. {warning}");
+    }
 
     public void AddTo(Command command, bool needsConfirmation = true)
     {

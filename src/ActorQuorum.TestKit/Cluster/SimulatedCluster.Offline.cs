@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.TestKit.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Cluster;
@@ -10,9 +11,9 @@ public sealed partial class SimulatedCluster
     private readonly List<SimulatedNode> _soloNodes = [];
 
     /// <summary>
-    /// Turns a stopped node into a single-node cluster with a new cluster id and a higher term, as the <c>solo</c> command does.
-    /// The old cluster continues without the node, and the new cluster has its own invariants. Use the returned node for
-    /// requests, crashes and restarts.
+    /// Turns a stopped node into a single-node cluster with a new cluster id, a higher term and a higher revision, as the
+    /// <c>solo</c> command does. The old cluster continues without the node, and the new cluster has its own invariants. Use the
+    /// returned node for requests, crashes and restarts.
     /// </summary>
     /// <param name="node">The node.</param>
     /// <returns>The only node of the new cluster. It is not started yet.</returns>
@@ -53,7 +54,9 @@ public sealed partial class SimulatedCluster
     private void AddSoloInvariants(SimulatedNode soloNode, SoloKeepsDurableEntries keepsDurableEntries)
     {
         var invariants = soloNode.Invariants;
-        var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count);
+
+        // Two nodes that go solo at the same time can write equal founding entries.
+        var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.FoundingEntries);
         _decisions.Add(decisions);
         invariants.Add(keepsDurableEntries);
         invariants.Add(new ClustersStaySeparate(_decisions, decisions));

@@ -8,6 +8,7 @@ namespace ActorQuorum.TestKit.Cluster;
 /// <content>Applies the <c>reset</c> and <c>solo</c> commands to the disk of a stopped node.</content>
 public sealed partial class SimulatedNode
 {
+    private static readonly DateTimeOffset s_wallClockStart = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private int _era;
 
     /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
@@ -44,7 +45,7 @@ public sealed partial class SimulatedNode
     {
         var storedEntries = ReadStoredEntries(out var baseIndex, out var term);
         using (var offlineStore = OfflineNodeStore.Open(Disk, _options))
-            offlineStore.MakeSolo(offlineStore.Read(), NewIncarnation, _simulation.Random.Next, DateTimeOffset.UnixEpoch + _simulation.Now);
+            offlineStore.MakeSolo(offlineStore.Read(), NewIncarnation, _simulation.Random.Next, s_wallClockStart + _simulation.Now);
         List<SimulatedNode> soloCluster = [];
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.

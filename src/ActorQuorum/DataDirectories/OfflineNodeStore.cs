@@ -2,8 +2,10 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 
@@ -12,6 +14,9 @@ namespace ActorQuorum.DataDirectories;
 /// <summary>The data directory of a stopped node, locked so that the node cannot start in the meantime.</summary>
 internal sealed class OfflineNodeStore : IDisposable
 {
+    /// <summary>The entries that a new cluster appends: its configuration, its feature level and the skip of revisions.</summary>
+    public const int FoundingEntries = 3;
+
     private readonly IFileSystem _files;
     private readonly DataDirectory _directory;
     private readonly ClusterIdentity _configured;
@@ -73,7 +78,8 @@ internal sealed class OfflineNodeStore : IDisposable
 
     /// <summary>
     /// Turns the node into a cluster of one, with a new cluster id and a higher term, so that members of the old cluster ignore it. It
-    /// keeps all entries of its log, because a single node cannot know which ones were committed.
+    /// keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term continue
+    /// at <see cref="FreshNumbers"/>.
     /// </summary>
     /// <returns>The new identity.</returns>
     /// <exception cref="DataDirectoryException">The directory has no entries.</exception>
@@ -95,7 +101,7 @@ internal sealed class OfflineNodeStore : IDisposable
 
     /// <summary>
     /// Creates a data directory from a snapshot, and closes the snapshot file. The directory must be empty or missing. The node becomes
-    /// a single-node cluster with a new cluster id and a higher term. Other members can be added afterwards.
+    /// a single-node cluster with a new cluster id, a higher term and a higher revision. Other members can be added afterwards.
     /// </summary>
     public static (SnapshotHeader Head, IdentityFile Identity) Restore(
         IFileSystem files, IFile snapshot, string path, NodeOptions options,
@@ -130,8 +136,8 @@ internal sealed class OfflineNodeStore : IDisposable
         {
             Base = new LogBase(head.Metadata.Index, head.Metadata.Term, IsReset: false), Snapshot = head.Metadata,
         };
-        MakeSoloDirectory(
-            files, options.DataDirectory, identity, configured.Self, new StoredState(machine, durable), options.Log.SegmentSizeBytes, now);
+        var stored = new StoredState(machine, durable) { SavedAt = head.Created };
+        MakeSoloDirectory(files, options.DataDirectory, identity, configured.Self, stored, options.Log.SegmentSizeBytes, now);
         return (head, identity);
     }
 
@@ -164,7 +170,16 @@ internal sealed class OfflineNodeStore : IDisposable
         DurableState soloState = ClusterOfOne.Create(
             stored.Durable,
             new Voter(identity.Member, identity.Incarnation),
-            new MemberContact(self.Name, self.PeerAddress, self.ClientAddress));
+            new MemberContact(self.Name, self.PeerAddress, self.ClientAddress),
+            stored.GetNewTerm(now));
+
+        // The skip is a command, because the revision is known only after the log is applied, which may need the program's processors.
+        // The only member runs this release, so it can raise the level without a leader.
+        (long index, long term) = (soloState.LastIndex, soloState.State.Term);
+        int level = CommandSet.Current.Levels[CommandKind.SkipRevisions];
+        Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
+        Entry skip = new(index + 2, term, EntryKind.Command, SkipCommand.Encode(new FreshNumbers(now, stored.SavedAt).Revision));
+        soloState = soloState with { Entries = [.. soloState.Entries, raise, skip] };
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now);
     }
 
@@ -180,5 +195,11 @@ internal sealed class OfflineNodeStore : IDisposable
         public long LastTerm => Durable.LastTerm;
 
         public long Term => Durable.State.Term;
+
+        /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
+        public DateTimeOffset? SavedAt { get; init; }
+
+        /// <summary>Returns the first term of a cluster that is created from this state at the given time.</summary>
+        public long GetNewTerm(DateTimeOffset now) => new FreshNumbers(now, SavedAt).Term.ApplyTo(Math.Max(Term, LastTerm));
     }
 }

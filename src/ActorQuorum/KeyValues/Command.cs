@@ -45,6 +45,9 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: etcd's AlarmRequest, for an alarm that is raised and cleared automatically.</summary>
     ClusterAlarm = 12,
 
+    /// <summary>A command that a restore, <c>solo</c> or <c>recover</c> writes into the log (see <see cref="SkipCommand"/>).</summary>
+    SkipRevisions = 13,
+
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
     LeaseKeepAlive = 20,
 

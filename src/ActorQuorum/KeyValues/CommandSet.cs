@@ -26,6 +26,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.Auth] = 1,
         [CommandKind.Alarm] = 1,
         [CommandKind.ClusterAlarm] = 1,
+        [CommandKind.SkipRevisions] = 2,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

@@ -6,9 +6,9 @@ using ActorQuorum.KeyValues.Index;
 namespace ActorQuorum.KeyValues;
 
 /// <summary>
-/// Hashes the readable content of a store: the revision, the compacted revision, the keys with their readable versions, and the leases,
-/// users, roles, alarms and feature level. Compacted versions are ignored even if they are still in memory. The digest of a view is
-/// valid only if it is computed before the next compaction.
+/// Hashes the readable content of a store: the revision, the compacted revision, the gaps, the keys with their readable versions, and
+/// the leases, users, roles, alarms and feature level. Compacted versions are ignored even if they are still in memory. The digest of a
+/// view is valid only if it is computed before the next compaction.
 /// </summary>
 internal static class ContentDigest
 {
@@ -26,6 +26,12 @@ internal static class ContentDigest
         Add(hash, view.Level);
         Add(hash, view.Revision);
         Add(hash, view.Compacted);
+        foreach (var gap in view.Gaps.All)
+        {
+            Add(hash, gap.Before);
+            Add(hash, gap.After);
+        }
+
         foreach (var slot in view.Index.All())
         {
             Add(hash, slot, view.Compacted);

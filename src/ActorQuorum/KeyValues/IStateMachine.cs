@@ -53,6 +53,9 @@ internal interface IStateMachine
     /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>
     long Compacted => CompactedRevision.None;
 
+    /// <summary>The skipped revisions. Any thread can read them.</summary>
+    RevisionGaps Gaps => RevisionGaps.None;
+
     /// <summary>The active alarms. Any thread can read them.</summary>
     AlarmSet Alarms => AlarmSet.None;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Transactions;
@@ -18,7 +19,7 @@ internal sealed partial class KeyValueStore
     private CommandResult? Txn(ReadOnlyMemory<byte> request)
     {
         if (TxnFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
-        var txn = new PreparedTxn(fields, _revision, _compacted.Value, _answerLimitBytes, _answerMemory);
+        var txn = new PreparedTxn(fields, _revision, _compacted.Value, Gaps, _answerLimitBytes, _answerMemory);
         if (RequestCost.IsExpensiveWrite(fields, _index.Current))
         {
             _view = (KeyValueView)View;
@@ -45,11 +46,12 @@ internal sealed partial class KeyValueStore
     private readonly record struct TxnOutcome(Refusal? Refusal, EncodedAnswer Answer = default, bool HasChanged = false);
 
     /// <summary>A transaction with everything that it needs from the store, so that any thread can apply it.</summary>
-    private readonly record struct PreparedTxn(TxnFields Fields, long Revision, long Compacted, long AnswerLimitBytes, MemoryBudget? Memory)
+    private readonly record struct PreparedTxn(
+        TxnFields Fields, long Revision, long Compacted, RevisionGaps Gaps, long AnswerLimitBytes, MemoryBudget? Memory)
     {
         public TxnOutcome Apply(KeyIndex index)
         {
-            if (TxnPath.Choose(Fields, index.Current, Revision, Compacted, out var path) is { } refusal) return new(refusal);
+            if (TxnPath.Choose(Fields, index.Current, Revision, Compacted, Gaps, out var path) is { } refusal) return new(refusal);
 
             // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
             KeyIndexRoot? before = path.MayFail ? index.Freeze() : null;

@@ -73,6 +73,7 @@ internal sealed partial class KeyValueStore : IStateMachine
                 Auth = _auth,
                 Alarms = _alarms,
                 Level = _level,
+                Gaps = Gaps.Since(_compacted.Value),
             };
         }
     }
@@ -149,6 +150,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             CommandKind.Auth => ChangeAuth(request),
             CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
+            CommandKind.SkipRevisions => SkipRevisions(request),
             _ => RefuseUnknown(index, command.Span),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
@@ -232,11 +234,16 @@ internal sealed partial class KeyValueStore : IStateMachine
             return (fields.Revision > _revision ? Refusal.FutureRevision : Refusal.Compacted).At(_revision);
         }
 
-        _compacted.Raise(fields.Revision);
+        CompactTo(Gaps.RoundUp(fields.Revision));
+        return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+
+    private void CompactTo(long revision)
+    {
+        _compacted.Raise(revision);
         _hasVersionsToDrop = true;
         _view = null;
         Drop(DropsPerBatch);
-        return Answer(ReadOnlyMemory<byte>.Empty);
     }
 
     // Frees compacted versions. The timing is invisible to clients, because reads and digests already ignore those versions.

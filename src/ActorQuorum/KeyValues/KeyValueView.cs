@@ -35,6 +35,9 @@ internal sealed class KeyValueView(
     /// <summary>The cluster's feature level when the view was created.</summary>
     public int Level { get; init; } = FeatureLevel.Initial;
 
+    /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
+    public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
+
     public CommandResult Query(ReadOnlyMemory<byte> query)
     {
         if (!Command.TryDecode(query, out var kind, out var request, out var caller))
@@ -95,7 +98,7 @@ internal sealed class KeyValueView(
         }
 
         var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? KeyIndexRoot.Newest : fields.Revision;
-        if (readRevision < compacted.Value)
+        if (readRevision < compacted.Value || Gaps.Contains(readRevision))
         {
             return Refusal.Compacted.At(Revision);
         }
@@ -120,7 +123,7 @@ internal sealed class KeyValueView(
             return Refusal.UnknownCommand.At(Revision);
         }
 
-        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, out var path) is { } pathRefusal)
+        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, Gaps, out var path) is { } pathRefusal)
         {
             return pathRefusal.At(Revision);
         }
@@ -153,7 +156,7 @@ internal sealed class KeyValueView(
             return Refusal.FutureRevision.At(Revision);
         }
 
-        while (compacted.Value is var oldest && readRevision >= oldest)
+        while (compacted.Value is var oldest && readRevision >= oldest && !Gaps.Contains(readRevision))
         {
             var hash = ContentDigest.Compute(Index, readRevision, oldest);
 

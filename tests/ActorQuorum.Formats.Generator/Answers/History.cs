@@ -9,6 +9,8 @@ namespace ActorQuorum.Formats.Generator.Answers;
 /// <summary>Reads all keys at every revision, and lists how each revision differs from the one before.</summary>
 internal static class History
 {
+    public const string SkippedPrefix = "skipped revisions ";
+
     private const int OutOfRange = 11;
     private const int MaxShownBytes = 64;
     private static readonly byte[] s_allKeys = [0];
@@ -23,7 +25,10 @@ internal static class History
         {
             if (await ReadKeysAsync(node, revision) is not { } keys)
             {
-                oldest = revision + 1;
+                var next = await FindNextReadableAsync(node, revision);
+                if (revision == oldest) oldest = next;
+                else lines.Add($"{SkippedPrefix}{revision} to {next - 1}");
+                revision = next - 1;
                 continue;
             }
 
@@ -48,6 +53,21 @@ internal static class History
         if (bytes.Length > MaxShownBytes) return $"{bytes.Length} bytes with SHA-256 {Convert.ToHexStringLower(SHA256.HashData(bytes))}";
         var text = Encoding.UTF8.GetString(bytes);
         return Utf8.IsValid(bytes) && !text.Any(char.IsControl) ? $"\"{text}\"" : $"0x{Convert.ToHexStringLower(bytes)}";
+    }
+
+    /// <summary>Returns the revision that a watch reports when it is cancelled as compacted.</summary>
+    private static async Task<long> FindNextReadableAsync(Gateway node, long revision)
+    {
+        using var response = await node.SendAsync(
+            "watch", new { create_request = new { key = s_allKeys, start_revision = revision } }, CancellationToken.None);
+        using var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (await reader.ReadLineAsync(timeout.Token) is { } line)
+        {
+            if (Number(JsonNode.Parse(line)!["result"]?["compact_revision"]) is var next && next > revision) return next;
+        }
+
+        throw new InvalidOperationException($"Revision {revision} cannot be read, but a watch from it was not cancelled as compacted.");
     }
 
     /// <summary>Returns null if the revision is compacted.</summary>

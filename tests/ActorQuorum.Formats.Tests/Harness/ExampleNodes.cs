@@ -40,6 +40,18 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
         }
     }
 
+    /// <summary>Checks a new cluster that has the example's data. Its history must end with skipped revisions.</summary>
+    public async Task ShouldContinueAsync(string name)
+    {
+        await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
+        var before = Gateway.Number(example["history"][0].Split(' ')[^1]);
+        var after = _running[name].Node.Status.Revision;
+        after.ShouldBeGreaterThan(before + 1_000_000);
+        string[] history = [$"revision {after}", .. example["history"].Skip(1), $"{History.SkippedPrefix}{before + 1} to {after - 1}"];
+        await ShouldAnswerAsync(
+            [.. example.DataAnswers.Select(answer => answer.Question == "history" ? answer with { Lines = history } : answer)]);
+    }
+
     public async Task StopAsync()
     {
         foreach (var (node, server, gateway) in _running.Values)

@@ -1,6 +1,7 @@
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Invariants;
+using ActorQuorum.TestKit.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -228,20 +229,35 @@ public sealed class SoloAndResetTests
         var soloNode = cluster.MakeSolo(node.Node);
         cluster.Restart(soloNode);
         cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
-        while (cluster.RunUntilLeader() is { } leader && leader.Term < soloNode.Term)
+
+        // Two clusters never reach the same term, so the solo cluster's own history stands in for the other one.
+        var committed = soloNode.Invariants.Committed;
+        ClusterHistory own = new(committed, committed.Entries.Count), other = new(committed);
+        soloNode.Invariants.Add(new ClustersStaySeparate([own, other], own));
+        Should.Throw<GuaranteeViolationException>(() => ShouldSucceed(cluster, cluster.Put(soloNode, "same", "1")))
+            .Guarantee.ShouldBe("ClustersStaySeparate");
+    }
+
+    [Fact]
+    public void A_solo_node_continues_above_the_revisions_and_terms_that_it_missed()
+    {
+        var (cluster, node) = CreateClusterWithStoppedNode(seed: 12, snapshots: true);
+        for (var i = 0; i < 5; i++)
         {
-            var term = leader.Term;
+            var leader = cluster.RunUntilLeader();
+            ShouldSucceed(cluster, cluster.Put(leader, "missed", $"{i}"));
             cluster.Crash(leader);
             cluster.Restart(leader);
-            cluster.RunUntil(() => cluster.Leader is { } next && next.Term > term, "a later term");
         }
 
-        cluster.Leader!.Term.ShouldBe(soloNode.Term);
-        for (var i = 0; i < 10; i++) ShouldSucceed(cluster, cluster.Put(soloNode, "same", "1"));
-        Should.Throw<GuaranteeViolationException>(() =>
-        {
-            for (var i = 0; i < 10; i++) ShouldSucceed(cluster, cluster.Put(cluster.Leader!, "same", "1"));
-        }).Guarantee.ShouldBe("ClustersStaySeparate");
+        var last = cluster.RunUntilLeader();
+        ShouldSucceed(cluster, cluster.Put(last, "missed", "last"));
+        var soloNode = cluster.MakeSolo(node.Node);
+        cluster.Restart(soloNode);
+        RunUntilSoloLeader(cluster, soloNode);
+
+        soloNode.Revision.ShouldBeGreaterThan(last.Revision);
+        soloNode.Term.ShouldBeGreaterThan(last.Term);
     }
 
     [Theory]

@@ -47,10 +47,11 @@ public sealed class RepairTests
         await Eventually.ShouldBeAsync(
             () => cluster.Nodes.All(each => each.Members.Count == 3 && each.Members.All(member => !member.IsLearner)),
             "all members are voters");
+        var revision = node.Status.Revision;
 
         await node.RepairAsync().InTime();
 
-        await Eventually.ShouldBeAsync(() => node.Status is { CanVote: true, Revision: 2 }, "the node has the data and can vote");
+        await Eventually.ShouldBeAsync(() => node.Status.CanVote && node.Status.Revision == revision, "the node has the data and can vote");
         node.Status.ClusterId.ShouldBe(clusterId);
 
         NodeOptions SoloOptions(string name) =>

@@ -71,6 +71,28 @@ public sealed class SoloTests
     }
 
     [Fact]
+    public async Task A_running_node_skips_revisions_and_keeps_its_history()
+    {
+        await using var cluster = new DiskCluster(1);
+        var node = await cluster.StartAsync("n1", change: options => options with { Compaction = new() { MaxRevisions = 100 } });
+        var before = await node.Store.PutAsync("k", "before").InTime();
+
+        await node.SoloAsync().InTime();
+        await using var lost = node.Store.WatchAsync(Stores.StoreRange.All, before + 10).GetAsyncEnumerator();
+        var end = await Should.ThrowAsync<Stores.CompactedException>(() => lost.MoveNextAsync().AsTask().InTime());
+        var after = await node.Store.PutAsync("k", "after").InTime();
+
+        end.CompactedRevision.ShouldBeGreaterThan(before + 1_000_000_000);
+        after.ShouldBe(end.CompactedRevision + 1);
+        await using var kept = node.Store.WatchAsync(Stores.StoreRange.All, before).GetAsyncEnumerator();
+        foreach (var revision in (long[])[before, after])
+        {
+            (await kept.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
+            kept.Current.Revision.ShouldBe(revision);
+        }
+    }
+
+    [Fact]
     public async Task Leader_work_restarts_with_the_next_term()
     {
         await using var cluster = await DiskCluster.StartAsync(1);

@@ -18,6 +18,9 @@ public sealed class OfflineNodeStoreTests
 {
     private const string Home = "data";
     private const int SegmentBytes = 65_536;
+
+    /// <summary>How much the term rises if the clock shows 1970.</summary>
+    private const long TermSkip = 1_000_000_000;
     private static readonly NodeOptions s_options = new()
     {
         Name = "n1",
@@ -46,12 +49,13 @@ public sealed class OfflineNodeStoreTests
         storage.Dispose();
         storage.ClusterId.ShouldBe(0xA10EUL);
         storage.Incarnation.ShouldBe(0x222UL);
-        (storage.Durable.State.Term, storage.Durable.State.Vote, storage.Durable.State.Proven).ShouldBe((7, MemberId.None, true));
+        (storage.Durable.State.Term, storage.Durable.State.Vote, storage.Durable.State.Proven)
+            .ShouldBe((6 + TermSkip, MemberId.None, true));
         storage.Durable.Snapshot.Index.ShouldBe(5);
         SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(5)));
         storage.Durable.Entries.Take(9).Select(Text).ShouldBe(Enumerable.Range(1, 9).Select(index => Text(EntryAt(index))));
-        Entry last = storage.Durable.Entries[^1];
-        (last.Index, last.Term, last.Kind).ShouldBe((10, 7, EntryKind.Configuration));
+        Entry last = storage.Durable.Entries[9];
+        (last.Index, last.Term, last.Kind).ShouldBe((10, 6 + TermSkip, EntryKind.Configuration));
         foreach (Membership membership in (Membership[])[storage.Durable.Snapshot.Membership, Membership.Decode(last.Payload.Span)])
         {
             ClusterMember solo = membership.Members.ShouldHaveSingleItem();
@@ -113,7 +117,7 @@ public sealed class OfflineNodeStoreTests
                 isNew.ShouldBe(isNew || isDone, $"{steps} steps, {mode}: the reported change is durable");
                 int entries = isNew && isReset ? 0 : 9;
                 long snapshotIndex = storage.Durable.Snapshot.Index;
-                foreach (Entry entry in storage.Durable.Entries.Where(e => e.Kind == EntryKind.Command && e.Index > snapshotIndex))
+                foreach (Entry entry in storage.Durable.Entries.Take(9).Where(e => e.Index > snapshotIndex))
                     machine.Apply(entry.Index, entry.Payload);
                 SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(entries)), $"{steps} steps, {mode}");
                 storage.ClusterId.ShouldBe(isNew && !isReset ? 0xA10EUL : s_configured.ClusterId);
@@ -178,8 +182,8 @@ public sealed class OfflineNodeStoreTests
 
         using NodeStorage solo = Open(disk, out KeyValueStore machine);
         solo.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
-        (solo.Durable.Snapshot.Index, solo.Durable.LastIndex, solo.Durable.LastTerm).ShouldBe((5, 110, 7));
-        solo.Durable.Entries.SkipLast(1).Select(Text).ShouldBe(
+        (solo.Durable.Snapshot.Index, solo.Durable.LastIndex, solo.Durable.LastTerm).ShouldBe((5, 112, 6 + TermSkip));
+        solo.Durable.Entries.SkipLast(OfflineNodeStore.FoundingEntries).Select(Text).ShouldBe(
         [
             .. Enumerable.Range(4, 6).Select(index => Text(EntryAt(index))),
             .. Enumerable.Range(10, 100).Select(index => Text(LargeAt(index))),
@@ -200,7 +204,7 @@ public sealed class OfflineNodeStoreTests
         }
 
         using NodeStorage storage = Open(disk, out _);
-        (storage.Durable.Snapshot.Index, storage.Durable.LastIndex).ShouldBe((0, 10));
+        (storage.Durable.Snapshot.Index, storage.Durable.LastIndex).ShouldBe((0, 12));
         storage.Snapshots!.Newest.ShouldBeNull();
     }
 
@@ -216,10 +220,10 @@ public sealed class OfflineNodeStoreTests
         (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
         using (NodeStorage storage = Open(disk, out KeyValueStore machine))
         {
-            (storage.ClusterId, storage.Durable.Snapshot.Index, storage.Durable.State.Term).ShouldBe((0xCAFEUL, 41, 4));
+            (storage.ClusterId, storage.Durable.Snapshot.Index, storage.Durable.State.Term).ShouldBe((0xCAFEUL, 41, 3 + TermSkip));
             storage.Durable.Snapshot.Founding.ShouldBe([new Voter(s_configured.Self.Id, 0x444)]);
-            Entry only = storage.Durable.Entries.ShouldHaveSingleItem();
-            (only.Index, only.Term, only.Kind).ShouldBe((42, 4, EntryKind.Configuration));
+            storage.Durable.Entries.Select(entry => (entry.Index, entry.Kind))
+                .ShouldBe([(42, EntryKind.Configuration), (43, EntryKind.FeatureLevel), (44, EntryKind.Command)]);
             SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(9)));
         }
 

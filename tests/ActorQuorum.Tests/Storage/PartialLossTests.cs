@@ -114,7 +114,7 @@ public sealed class PartialLossTests
 
         using NodeStorage storage = Open(disk);
 
-        storage.Durable.LastIndex.ShouldBe(10, "nine entries plus the solo configuration entry");
+        storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.FoundingEntries);
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
     }
 

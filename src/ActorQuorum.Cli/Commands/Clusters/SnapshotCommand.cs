@@ -88,8 +88,8 @@ internal static class SnapshotCommand
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "restore",
-            "Creates a data directory from a snapshot. The node becomes a single-node cluster, with a new cluster id and a higher term. "
-            + "Restore only one member, and then add the others to it.",
+            "Creates a data directory from a snapshot. The node becomes a single-node cluster, with a new cluster id, a higher term "
+            + "and a higher revision. Restore only one member, and then add the others to it.",
             "aq snapshot restore backup.snap -c config/n1.conf",
             "aq snapshot restore backup.snap -c config/n1.conf --data-dir data/n1-restored")
         {
@@ -107,14 +107,17 @@ internal static class SnapshotCommand
 
     private static int Restore(string file, NodeOptions options)
     {
+        var now = DateTimeOffset.UtcNow;
         var (head, identity) = OfflineNodeStore.Restore(
             new LocalFileSystem(), LocalFile.OpenRead(file), file, options,
-            OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
+            OfflineNode.NewIncarnation, OfflineNode.NewClusterId, now);
+        OfflineNode.WarnAboutClock(new(now, head.Created));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"""
             Restored {options.Name} to {options.DataDirectory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.
             It is now a single-node cluster with id {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
+            Its revision and term jump ahead, so fencing tokens keep rising, and watches of lost changes end as compacted.
             Restore only this member: every restore creates a separate cluster.
             Start it, add the other members with `aq member add`, and start them with --join and empty data directories.
             """));

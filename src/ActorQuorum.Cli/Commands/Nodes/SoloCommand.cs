@@ -16,7 +16,7 @@ internal static class SoloCommand
         var command = new DocumentedCommand(
             "solo",
             "Turns a stopped or running node into a single-node cluster, without the consent of the other members. "
-            + "It keeps its data, and gets a new cluster id and a higher term. The old cluster continues without it.",
+            + "It keeps its data, and gets a new cluster id, a higher term and a higher revision. The old cluster continues without it.",
             "aq solo -c config/n1.conf",
             "aq solo -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -65,6 +65,7 @@ internal static class SoloCommand
         Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
+        OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
         Console.WriteLine(string.Create(

@@ -16,14 +16,15 @@ internal static class ClusterOfOne
     /// <param name="current">The current content of the disk.</param>
     /// <param name="self">The member. It needs a new incarnation, because the previous incarnation belongs to the old cluster.</param>
     /// <param name="contact">The member's name and addresses.</param>
-    public static DurableState Create(DurableState current, Voter self, MemberContact contact)
+    /// <param name="minTerm">The lowest term to continue in. The old cluster may have used terms that this disk does not show.</param>
+    public static DurableState Create(DurableState current, Voter self, MemberContact contact, long minTerm = 0)
     {
         var snapshot = current.Snapshot;
         Invariant.Check(
             snapshot.Index >= current.Base.Index && snapshot.Index <= current.LastIndex,
             $"the snapshot ends at entry {snapshot.Index}, but the log covers entries {current.Base.Index + 1} to {current.LastIndex}");
 
-        var term = Math.Max(current.State.Term, current.LastTerm) + 1;
+        var term = Math.Max(Math.Max(current.State.Term, current.LastTerm) + 1, minTerm);
         var index = current.LastIndex + 1;
         var membership = new Membership(
         [

@@ -101,7 +101,7 @@ internal sealed class NodeActors
             CheckInterval = setup.CheckInterval,
             AuthVersion = () => setup.Machine.AuthVersion,
             Repair = setup.Repair,
-            Compaction = new(setup.Compaction),
+            Compaction = new(setup.Compaction, () => setup.Machine.Gaps),
             Alarms = () => setup.Machine.Alarms,
             AlarmLog = new(setup.StorageLogger ?? setup.Logger, view.NameOf),
             FreeBytes = setup.FreeBytes,

@@ -6,7 +6,9 @@ namespace ActorQuorum.KeyValues.History;
 /// Determines the revision up to which the history is due for compaction. Every node tracks the age of revisions with its own clock,
 /// so a new leader can continue the previous leader's schedule.
 /// </summary>
-internal sealed class CompactionSchedule(CompactionOptions options)
+/// <param name="options">The limits.</param>
+/// <param name="getGaps">Returns the skipped revisions, which do not count toward the limit. Null means that there are none.</param>
+internal sealed class CompactionSchedule(CompactionOptions options, Func<RevisionGaps>? getGaps = null)
 {
     /// <summary>Compaction advances in steps of one tenth of the age or revision limit, so that it runs infrequently.</summary>
     private const int Steps = 10;
@@ -24,9 +26,10 @@ internal sealed class CompactionSchedule(CompactionOptions options)
     {
         if (options.MaxAge is { } maxAge) UpdateSamples(now, revision, maxAge);
         var due = _expiredRevision;
+        var gaps = getGaps?.Invoke() ?? RevisionGaps.None;
         if (options.MaxRevisions is { } maxRevisions
-            && revision - Math.Max(compacted, FirstRevision) > maxRevisions + (maxRevisions / Steps))
-            due = Math.Max(due, revision - maxRevisions);
+            && gaps.Subtract(revision, (long)maxRevisions + (maxRevisions / Steps)) > Math.Max(compacted, FirstRevision))
+            due = Math.Max(due, gaps.Subtract(revision, maxRevisions));
         return due > Math.Max(compacted, FirstRevision) ? due : null;
     }
 

@@ -22,6 +22,7 @@ internal sealed class KeyHistory
     private long _addedBytes;
     private long _revision = 1;
     private long _oldest = CompactedRevision.None;
+    private volatile RevisionGaps _gaps = RevisionGaps.None;
 
     public KeyHistory() => _first = _last = _recent = new(null, 0, 0);
 
@@ -42,6 +43,20 @@ internal sealed class KeyHistory
 
     /// <summary>The oldest readable revision. Versions of older revisions may have been removed.</summary>
     public long Oldest => Volatile.Read(ref _oldest);
+
+    /// <summary>The skipped revisions. A compaction does not remove them, because an open watch may not have noticed them yet.</summary>
+    public RevisionGaps Gaps
+    {
+        get => _gaps;
+        init => _gaps = value;
+    }
+
+    /// <summary>Continues at a later revision. A reader that sees the new <see cref="Revision"/> also sees the gap before it.</summary>
+    public void SkipTo(long revision)
+    {
+        _gaps = _gaps.Add(new(_revision, revision));
+        Volatile.Write(ref _revision, revision);
+    }
 
     /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
     public void Add(KeyVersion version)

@@ -20,6 +20,9 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     /// <summary>The first byte of the state at all higher levels. The level follows it.</summary>
     public const byte Format = 3;
 
+    /// <summary>The first byte of a state with skipped revisions. Such a state is never at the initial level.</summary>
+    public const byte FormatWithGaps = 4;
+
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
     private Action? _onDisposed = onDisposed;
@@ -78,11 +81,13 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     {
         _isHeaderWritten = true;
         var hasLevel = view.Level > FeatureLevel.Initial;
-        sink.Write([hasLevel ? Format : FormatWithoutLevel]);
+        var hasGaps = !view.Gaps.All.IsEmpty;
+        sink.Write([hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel]);
         if (hasLevel) sink.WriteNumber(view.Level);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);
         sink.WriteNumber(view.Index.Live);
+        if (hasGaps) view.Gaps.WriteTo(sink);
     }
 
     private void WriteKey(ISnapshotSink sink, IndexSlot slot)

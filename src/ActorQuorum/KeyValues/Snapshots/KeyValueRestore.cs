@@ -11,7 +11,7 @@ namespace ActorQuorum.KeyValues.Snapshots;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = KeyValueCapture.Format;
+    public const byte NewestFormat = KeyValueCapture.FormatWithGaps;
 
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
@@ -42,6 +42,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
         if (level > supportedLevel)
             throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
+        if (level == FeatureLevel.Initial && format[0] >= KeyValueCapture.FormatWithGaps)
+            throw source.Damaged($"the state has format {format[0]}, which feature level {level} does not have");
         var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
             ? head
@@ -52,6 +54,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     {
         var head = ReadHead(source, store.Commands.SupportedLevel);
         (_level, _revision, _compacted, _hasLeases) = (head.Level, head.Revision, head.Compacted, head.Format >= FormatWithLeases);
+        var gaps = head.Format >= KeyValueCapture.FormatWithGaps ? RevisionGaps.ReadFrom(source, _revision, _compacted) : RevisionGaps.None;
         var builder = new KeyIndexBuilder();
         byte[]? previous = null;
         while (source.ReadNumber() is > 0 and var lengthPlusOne)
@@ -81,7 +84,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             _alarms = AlarmSet.ReadFrom(source);
         }
 
-        var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted);
+        var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted) { Gaps = gaps };
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
 

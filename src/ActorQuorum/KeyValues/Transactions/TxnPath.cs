@@ -1,3 +1,4 @@
+using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Transactions;
@@ -9,14 +10,13 @@ namespace ActorQuorum.KeyValues.Transactions;
 internal sealed class TxnPath
 {
     private readonly Queue<bool> _branches = new();
+    private readonly RevisionGaps _gaps;
     private Refusal? _putRefusal;
     private Refusal? _rangeRefusal;
     private bool _writes;
     private bool _dependsOnWrites;
 
-    private TxnPath()
-    {
-    }
+    private TxnPath(RevisionGaps gaps) => _gaps = gaps;
 
     /// <summary>The oldest revision that any range request in the chosen branches reads.</summary>
     public long OldestRead { get; private set; } = KeyIndexRoot.Newest;
@@ -30,9 +30,9 @@ internal sealed class TxnPath
     /// <summary>
     /// Evaluates the comparisons, and checks the operations that depend on the state. Returns null if the path can be executed.
     /// </summary>
-    public static Refusal? Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted, out TxnPath path)
+    public static Refusal? Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted, RevisionGaps gaps, out TxnPath path)
     {
-        path = new TxnPath();
+        path = new TxnPath(gaps);
         path.Choose(txn, index, revision, compacted);
 
         // As in etcd, put errors take precedence over range errors.
@@ -83,7 +83,7 @@ internal sealed class TxnPath
         return range.Revision > revision ? Refusal.FutureRevision
 
             // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
-            : range.Revision < compacted ? Refusal.Compacted
+            : range.Revision < compacted || _gaps.Contains(range.Revision) ? Refusal.Compacted
             : null;
     }
 

@@ -10,7 +10,7 @@ internal enum WatchState
     /// <summary>There may be more to read.</summary>
     Behind,
 
-    /// <summary>Unread changes have been compacted. The watch cannot continue.</summary>
+    /// <summary>Unread changes have been compacted, or the watch begins at a skipped revision. The watch cannot continue.</summary>
     Compacted,
 
     /// <summary>The node has stopped, or the watch was closed.</summary>
@@ -27,10 +27,14 @@ internal sealed class Watch : IDisposable
     private readonly WatchHub _hub;
     private readonly bool _wasCompacted;
 
-    internal Watch(WatchHub hub, WatchOptions options, long next)
+    /// <summary>The first revision that the client asked for, or 0 if it watches from now on.</summary>
+    private readonly long _from;
+
+    internal Watch(WatchHub hub, WatchOptions options, long from)
     {
-        (_hub, Options, Next) = (hub, options, next);
-        _wasCompacted = next < hub.Source.Compacted.Value;
+        (_hub, Options, _from) = (hub, options, from);
+        Next = from > 0 ? from : hub.Source.History.Revision + 1;
+        _wasCompacted = Next < hub.Source.Compacted.Value;
     }
 
     public WatchOptions Options { get; }
@@ -38,7 +42,8 @@ internal sealed class Watch : IDisposable
     /// <summary>The next revision to read. All changes before it were read.</summary>
     public long Next { get; internal set; }
 
-    public long CompactedRevision => _hub.Source.Compacted.Value;
+    /// <summary>The revision from which a new watch can continue after <see cref="WatchState.Compacted"/>.</summary>
+    public long CompactedRevision => Math.Max(_hub.Source.Compacted.Value, _hub.Source.History.Gaps.RoundUp(_from));
 
     /// <summary>Called on any thread when there is something to read after <see cref="TryWait"/>. It must not block.</summary>
     public required Action OnReady { get; init; }
@@ -61,6 +66,9 @@ internal sealed class Watch : IDisposable
         var history = _hub.Source.History;
         var (start, initialCount, state) = (Next, changes.Count, WatchState.UpToDate);
         var reader = history.ReadFrom(start);
+
+        // The client may know changes that are lost. Check after creating the reader, which must not get past an unnoticed gap.
+        if (history.Gaps.Contains(_from)) return WatchState.Compacted;
         var (revision, versions, sizeBytes) = (start - 1, 0, 0L);
         while (reader.MoveNext())
         {

@@ -45,7 +45,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
         Interlocked.Increment(ref _count);
-        var watch = new Watch(this, options, from > 0 ? from : _source.History.Revision + 1) { OnReady = onReady };
+        var watch = new Watch(this, options, from) { OnReady = onReady };
         lock (_gate) _groups.Add(watch);
         return watch;
     }
@@ -174,8 +174,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             _found.Clear();
         }
 
-        // Changes were compacted before they could be matched. Wake every watch, so that each can check whether it is affected.
-        if (source.History.Oldest > first) WakeAll(woken);
+        // Revisions were skipped, or compacted before they could be matched. Wake every watch, so that each can check its position.
+        if (source.History.Oldest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
         Volatile.Write(ref _matchedRevision, matchedRevision);
     }
 

@@ -1,0 +1,22 @@
+using ActorQuorum.KeyValues.History;
+using ActorQuorum.KeyValues.Requests;
+
+namespace ActorQuorum.KeyValues;
+
+/// <content>Skips revisions when a new cluster takes over the data of another one.</content>
+internal sealed partial class KeyValueStore
+{
+    public RevisionGaps Gaps => Watches.Source.History.Gaps;
+
+    private CommandResult SkipRevisions(ReadOnlyMemory<byte> request)
+    {
+        if (SkipCommand.Read(request.Span, out var skip) is { } refusal) return refusal.At(_revision);
+
+        // The oldest gap is about to be removed, so a compaction must keep its revisions unreadable.
+        if (Gaps.All is { Length: RevisionGaps.MaxCount } gaps && gaps[0].After > _compacted.Value) CompactTo(gaps[0].After);
+        _revision = skip.ApplyTo(_revision);
+        _index.History.SkipTo(_revision);
+        _view = null;
+        return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+}
