@@ -230,7 +230,7 @@ public sealed class SoloAndResetTests
         cluster.Restart(soloNode);
         cluster.RunUntil(() => soloNode.Role == Role.Leader, "the solo node is the leader");
 
-        // Two clusters never reach the same term, so the solo cluster's own history stands in for the other one.
+        // Two clusters never reach the same term, so the test compares the solo cluster's history with itself.
         var committed = soloNode.Invariants.Committed;
         ClusterHistory own = new(committed, committed.Entries.Count), other = new(committed);
         soloNode.Invariants.Add(new ClustersStaySeparate([own, other], own));
