@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.Log;
+using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Tests.Storage;
 
@@ -30,7 +31,7 @@ public sealed class LocalFileSystemTests : IDisposable
         file.Length.ShouldBe(11);
         file.Read(6, read).ShouldBe(5);
         read[..5].ShouldBe("world"u8.ToArray());
-        using IFile again = _files.Open(GetPath("a"), create: false);
+        using IFile again = _files.OpenRead(GetPath("a"));
         again.Length.ShouldBe(11);
     }
 
@@ -78,6 +79,22 @@ public sealed class LocalFileSystemTests : IDisposable
         using IFile device = _files.Open("/dev/full", create: false);
 
         Should.Throw<IOException>(device.Flush).Message.ShouldContain("Flushing /dev/full failed");
+    }
+
+    [SkippableFact]
+    public void A_failed_flush_of_a_directory_is_an_error()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "Windows cannot flush directories.");
+        using var notOpen = new SafeFileHandle(int.MaxValue - 1, ownsHandle: false);
+
+        Should.Throw<IOException>(() => PlatformCalls.FlushDirectory(notOpen, "log")).Message.ShouldContain("Flushing log failed");
+    }
+
+    [SkippableFact]
+    public void A_file_system_that_cannot_flush_directories_is_accepted()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux has /proc.");
+        Should.NotThrow(() => _files.FlushDirectory("/proc"));
     }
 
     [Fact]
