@@ -82,7 +82,7 @@ internal sealed class MutatedCluster
             _optionsType.GetProperty("Compacts")!.SetValue(options, _mutant.Compacts);
             _optionsType.GetProperty("Snapshots")!.SetValue(options, _mutant.Snapshots);
             _optionsType.GetProperty("Leases")!.SetValue(options, _mutant.Leases);
-            _optionsType.GetProperty("Upgrades")!.SetValue(options, _mutant.Upgrades);
+            _optionsType.GetProperty("Upgrades", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, _mutant.Upgrades);
         }
 
         return options;
