@@ -86,6 +86,21 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
         await row.GetByText("worker 2").WaitForAsync();
     }
 
+    [SkippableTheory]
+    [InlineData(1)]
+    [InlineData(25)]
+    public async Task Older_data_below_the_name_of_a_lock_is_neither_holder_nor_waiter(int keys)
+    {
+        for (var i = 0; i < keys; i++) await Store.PutAsync($"orders/{i}", "data");
+        await using var locks = new QuorumLocks(Store, new() { Holder = "worker 1" });
+        await using var held = await locks.AcquireAsync("orders");
+
+        var row = (await OpenAsync("leases")).Locator("tr[data-lock='orders']");
+
+        (await row.Locator("td").First.InnerTextAsync()).ShouldContain("worker 1");
+        (await row.Locator("td").Nth(2).InnerTextAsync()).ShouldContain("nobody");
+    }
+
     private Task<IPage> OpenAsync(string route) => browser.OpenAsync(_cluster.GetPageUrl("n1", route));
 
     private static async Task EditAsync(IPage page, string value)

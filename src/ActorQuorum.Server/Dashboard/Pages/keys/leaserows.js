@@ -51,10 +51,6 @@ export function leaseRow(lease, isSelected, onChange) {
 
 /** Describes a holder or waiter. Elections and some locks store the client's name as the value. */
 function renderHolder(client) {
-  if (!client.lease) {
-    return ['Nobody. The key ', keyLink(client.key), ' blocks this lock. It has no lease, so it stays until you delete it.'];
-  }
-
   const lease = element('span', {class: 'mono muted'}, leaseName(client.lease));
   return client.value ? [preview(client.value), ' ', lease] : ['lease ', lease];
 }

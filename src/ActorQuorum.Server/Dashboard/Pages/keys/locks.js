@@ -5,6 +5,7 @@ const maxLeases = 200;
 const maxLocks = 100;
 const maxCandidates = 20;
 const maxKeys = 500;
+const maxKeysPerRead = 100;
 const parallelCalls = 4;
 
 /** Formats a lease id as `aq` and etcdctl do. */
@@ -39,7 +40,7 @@ export async function readLeases(known, signal) {
 
 /**
  * Finds the locks and elections. Each client has a key NAME/LEASE or NAME/LEASE-NUMBER, with the lease id in hexadecimal.
- * The oldest key belongs to the holder or leader, and the others wait in creation order. A key without a lease can block the lock.
+ * The oldest key belongs to the holder or leader, and the others wait in creation order. Other keys below NAME/ do not count.
  * @returns A list of {id, name, clients, count, lease}, in the order of the names. The lease is the holder's, or undefined.
  */
 export async function readLocks(leases, signal) {
@@ -48,14 +49,32 @@ export async function readLocks(leases, signal) {
   const answers = await readTogether(shown.map(name => ({
     key: btoa(`${name}/`), range_end: btoa(`${name}0`), sort_target: 'CREATE', sort_order: 'ASCEND', limit: maxCandidates,
   })), signal);
-  return answers.map((answer, index) => {
-    const clients = (answer.kvs ?? []).map(toEntry);
-    const lease = leases.find(({id}) => id === clients[0]?.lease);
-    return {id: shown[index], name: shown[index], clients, count: Number(answer.count ?? 0), lease};
-  }).filter(lock => lock.count > 0);
+  const locks = [];
+  for (const [index, name] of shown.entries()) {
+    const entries = (answers[index].kvs ?? []).map(toEntry);
+    let clients = entries.filter(entry => entry.lease && findLockName(entry.key, entry.lease) === name);
+    let count = clients.length;
+    if (answers[index].more) {
+      // The range was cut off, and its count includes other keys. The leases list the clients' keys.
+      const keys = leases.flatMap(lease => lease.keys.filter(key => findLockName(key, lease.id) === name));
+      if (clients.length < entries.length) clients = await readOldest(keys, signal);
+      count = Math.max(keys.length, clients.length);
+    }
+
+    if (clients.length > 0) locks.push({id: name, name, clients, count, lease: leases.find(({id}) => id === clients[0].lease)});
+  }
+
+  return locks;
 }
 
+async function readOldest(keys, signal) {
+  const answers = await readTogether(keys.slice(0, maxKeysPerRead).map(key => ({key: btoa(key)})), signal);
+  return answers.flatMap(answer => (answer.kvs ?? []).map(toEntry))
+    .sort((one, other) => BigInt(one.created) < BigInt(other.created) ? -1 : 1).slice(0, maxCandidates);
+}
+
+// The same rule as in CandidateKey.cs.
 function findLockName(key, lease) {
-  const [, name, id] = /^(.+)\/([0-9a-f]+)(?:-[0-9a-f]+)?$/s.exec(key) ?? [];
-  return id === leaseName(lease) ? name : null;
+  const [, name, id] = /^(.+)\/(-?[0-9a-f]+)(?:-[0-9a-f]+)?$/s.exec(key) ?? [];
+  return [leaseName(lease), BigInt(lease).toString(16), String(lease)].includes(id) || /^[0-9a-f]{14,16}$/.test(id) ? name : null;
 }
