@@ -32,6 +32,6 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)
     {
         var hub = (node as IWatchedNode ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches")).Watches;
-        return StoreWatch.ReadAsync(hub, keys, fromRevision > 0 ? fromRevision : hub.Source.History.Revision + 1, cancellationToken);
+        return StoreWatch.ReadAsync(hub, keys, fromRevision, hub.Source.History.Revision, cancellationToken);
     }
 }

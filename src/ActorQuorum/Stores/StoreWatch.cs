@@ -11,11 +11,12 @@ internal static class StoreWatch
     private const int MaxChanges = 1000;
     private const long MaxBytes = 1 << 20;
 
+    /// <summary>If <paramref name="from"/> is 0, reads the changes after revision <paramref name="now"/>.</summary>
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
-        WatchHub hub, KeyInterval keys, long from, [EnumeratorCancellation] CancellationToken cancellationToken)
+        WatchHub hub, KeyInterval keys, long from, long now, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var signal = new SemaphoreSlim(0);
-        using var watch = hub.Open(new(keys), from, () => Wake(signal));
+        using var watch = hub.Open(new(keys), from, () => Wake(signal), now);
         var changes = new List<KeyVersion>();
         while (true)
         {

@@ -6,6 +6,7 @@ using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.Storage;
 using Google.Protobuf;
 
@@ -91,6 +92,16 @@ public sealed class RevisionGapTests
         Read(earlier).ShouldBe([3, 4, 101]);
         Read(fromNow).ShouldBe([101]);
         Read(later).ShouldBe([101]);
+    }
+
+    [Fact]
+    public async Task An_embedded_watch_from_now_continues_across_the_gap()
+    {
+        var changes = StoreWatch.ReadAsync(_store.Watches, new(s_key.Memory, default), from: 0, now: 4, CancellationToken.None);
+        Skip(100);
+        Put();
+
+        (await changes.FirstAsync()).Revision.ShouldBe(101);
     }
 
     [Fact]

@@ -30,10 +30,10 @@ internal sealed class Watch : IDisposable
     /// <summary>The first revision that the client asked for, or 0 if it watches from now on.</summary>
     private readonly long _from;
 
-    internal Watch(WatchHub hub, WatchOptions options, long from)
+    internal Watch(WatchHub hub, WatchOptions options, long from, long? now)
     {
         (_hub, Options, _from) = (hub, options, from);
-        Next = from > 0 ? from : hub.Source.History.Revision + 1;
+        Next = from > 0 ? from : (now ?? hub.Source.History.Revision) + 1;
         _wasCompacted = Next < hub.Source.Compacted.Value;
     }
 

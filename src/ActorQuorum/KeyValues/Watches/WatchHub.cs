@@ -41,11 +41,12 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <param name="options">The keys and filters of the watch.</param>
     /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
     /// <param name="onReady">Called on any thread when a waiting watch has something to read. It must not block.</param>
-    public Watch Open(WatchOptions options, long from, Action onReady)
+    /// <param name="now">The revision at which the client asked for the watch, if that was before this call.</param>
+    public Watch Open(WatchOptions options, long from, Action onReady, long? now = null)
     {
         // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
         Interlocked.Increment(ref _count);
-        var watch = new Watch(this, options, from) { OnReady = onReady };
+        var watch = new Watch(this, options, from, now) { OnReady = onReady };
         lock (_gate) _groups.Add(watch);
         return watch;
     }
