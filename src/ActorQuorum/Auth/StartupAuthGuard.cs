@@ -13,8 +13,8 @@ namespace ActorQuorum.Auth;
 internal sealed class StartupAuthGuard
 {
     private readonly KeyValueStore _machine;
-    private readonly long _switchedAt;
-    private readonly long _changedAt;
+    private readonly (long Index, long Term) _switchedAt;
+    private readonly (long Index, long Term) _changedAt;
 
     /// <param name="machine">The state machine, restored from the snapshot.</param>
     /// <param name="durable">The log after the snapshot.</param>
@@ -24,15 +24,20 @@ internal sealed class StartupAuthGuard
         foreach (var entry in durable.Entries)
         {
             if (entry.Index <= durable.Snapshot.Index || ReadChange(entry) is not { } change) continue;
-            _changedAt = entry.Index;
-            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = entry.Index;
+            _changedAt = (entry.Index, entry.Term);
+            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = _changedAt;
         }
     }
 
     /// <summary>Returns <see cref="AuthState.Locked"/> until the node knows whether authentication is enabled.</summary>
-    public AuthState GetState(long appliedIndex) => appliedIndex < _switchedAt ? AuthState.Locked : _machine.Auth;
+    public AuthState GetState(long appliedIndex, long appliedTerm) =>
+        IsPending(_switchedAt, appliedIndex, appliedTerm) ? AuthState.Locked : _machine.Auth;
 
-    public bool IsReplaying(long appliedIndex) => appliedIndex < _changedAt;
+    public bool IsReplaying(long appliedIndex, long appliedTerm) => IsPending(_changedAt, appliedIndex, appliedTerm);
+
+    /// <summary>Terms never fall along the log. So if an earlier entry has a higher term, a new leader has replaced the command.</summary>
+    private static bool IsPending((long Index, long Term) command, long appliedIndex, long appliedTerm) =>
+        appliedIndex < command.Index && appliedTerm <= command.Term;
 
     private static AuthChange? ReadChange(Entry entry)
     {

@@ -13,6 +13,7 @@ internal sealed class NodeTally
     private readonly ConcurrentDictionary<MemberId, PeerTally> _peers = [];
     private long _commitIndex;
     private long _appliedIndex;
+    private long _appliedTerm;
     private readonly long[] _failures = new long[Enum.GetValues<QuorumError>().Length];
 
     /// <summary>The number of commands that this node handled as the leader.</summary>
@@ -49,6 +50,13 @@ internal sealed class NodeTally
     {
         get => Volatile.Read(ref _appliedIndex);
         set => Volatile.Write(ref _appliedIndex, value);
+    }
+
+    /// <summary>The term of the last entry that was applied or installed since the node started, or 0.</summary>
+    public long AppliedTerm
+    {
+        get => Volatile.Read(ref _appliedTerm);
+        set => Volatile.Write(ref _appliedTerm, value);
     }
 
     public long Revision { get; set; }

@@ -52,9 +52,9 @@ internal sealed partial class NodeInstance
     public Task Completion => _environment.Lifetime.Completion;
 
     /// <summary>The users and roles that the node has applied.</summary>
-    public AuthState Auth => _auth.GetState(_services.Tally.AppliedIndex);
+    public AuthState Auth => _auth.GetState(_services.Tally.AppliedIndex, _services.Tally.AppliedTerm);
 
-    public bool IsReplayingAuth => _auth.IsReplaying(_services.Tally.AppliedIndex);
+    public bool IsReplayingAuth => _auth.IsReplaying(_services.Tally.AppliedIndex, _services.Tally.AppliedTerm);
 
     public bool HasEnded => _environment.Lifetime.HasEnded;
 

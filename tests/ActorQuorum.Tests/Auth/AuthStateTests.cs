@@ -141,12 +141,12 @@ public sealed class AuthStateTests
         var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
         var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [enable, other]));
 
-        AccessRules.CheckRoot(started.GetState(1), default).ShouldBe(AuthRefusal.NoUser);
-        started.GetState(2).ShouldBeSameAs(_rig.State);
+        AccessRules.CheckRoot(started.GetState(1, 1), default).ShouldBe(AuthRefusal.NoUser);
+        started.GetState(2, 1).ShouldBeSameAs(_rig.State);
 
         // The snapshot includes the command.
         started = new(_rig.Store, new(HardState.Initial, [enable, other]) { Snapshot = SnapshotMetadata.None with { Index = 2 } });
-        started.GetState(0).ShouldBeSameAs(_rig.State);
+        started.GetState(0, 1).ShouldBeSameAs(_rig.State);
     }
 
     [Theory]
@@ -157,15 +157,25 @@ public sealed class AuthStateTests
         var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
         var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [entry]));
 
-        (started.IsReplaying(1), started.GetState(1) == AuthState.Locked).ShouldBe((true, isLocked));
-        (started.IsReplaying(2), started.GetState(2) == AuthState.Locked).ShouldBe((false, false));
+        (started.IsReplaying(1, 1), started.GetState(1, 1) == AuthState.Locked).ShouldBe((true, isLocked));
+        (started.IsReplaying(2, 1), started.GetState(2, 1) == AuthState.Locked).ShouldBe((false, false));
+    }
+
+    [Fact]
+    public void A_restarted_node_does_not_wait_for_a_command_that_a_new_leader_replaced()
+    {
+        var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("disable"), Caller.Process));
+        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [entry]));
+
+        started.IsReplaying(appliedIndex: 3, appliedTerm: 2).ShouldBeFalse();
+        started.GetState(appliedIndex: 3, appliedTerm: 2).ShouldBeSameAs(_rig.State);
     }
 
     [Fact]
     public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
-        new StartupAuthGuard(_rig.Store, new(HardState.Initial, [damaged])).GetState(1).ShouldBeSameAs(_rig.State);
+        new StartupAuthGuard(_rig.Store, new(HardState.Initial, [damaged])).GetState(1, 1).ShouldBeSameAs(_rig.State);
         _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
     }
 }

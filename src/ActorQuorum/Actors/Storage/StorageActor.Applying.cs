@@ -24,6 +24,7 @@ internal sealed partial class StorageActor
     private IDiskThread? _worker;
     private bool _isWorkerBusy;
     private long _appliedIndex = snapshots.Start.Index;
+    private long _appliedTerm;
 
     private void Apply(ApplyWork work)
     {
@@ -95,7 +96,7 @@ internal sealed partial class StorageActor
                     answerBytes += result?.Payload.Length ?? 0;
                 }
 
-                _appliedIndex = entry.Index;
+                (_appliedIndex, _appliedTerm) = (entry.Index, entry.Term);
                 TrackApplied(entry);
             }
 
@@ -105,7 +106,7 @@ internal sealed partial class StorageActor
         }
 
         tally.Applied += applied;
-        tally.AppliedIndex = _appliedIndex;
+        (tally.AppliedIndex, tally.AppliedTerm) = (_appliedIndex, _appliedTerm);
         PublishStateMetrics();
         ReportLeaseChanges();
         machine.Announce();

@@ -76,10 +76,10 @@ internal sealed partial class StorageActor
         _nextEntryOffset = 0;
         _isCommandUnfinished = false;
         _metadata = install.Metadata;
-        _appliedIndex = install.Metadata.Index;
+        (_appliedIndex, _appliedTerm) = (install.Metadata.Index, install.Metadata.Term);
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
         context.Election.Tell(new SnapshotInstalled(install.Metadata));
-        tally.AppliedIndex = _appliedIndex;
+        (tally.AppliedIndex, tally.AppliedTerm) = (_appliedIndex, _appliedTerm);
         PublishStateMetrics();
         ReportLeaseChanges();
         machine.Announce();
