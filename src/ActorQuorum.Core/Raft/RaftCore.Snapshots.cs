@@ -117,7 +117,7 @@ internal sealed partial class RaftCore
         if (arrived.Term < Term || HasOtherFounders(HardState.ComputeFingerprint(arrived.Metadata.Founding))) return;
         Follow(arrived.Term, arrived.From);
         var metadata = arrived.Metadata;
-        if (_installing is not null) return;
+        if (_installing is not null || _hasLostEntries) return;
         if (_log.Matches(metadata.Index, metadata.Term))
         {
             Commit(metadata.Index);

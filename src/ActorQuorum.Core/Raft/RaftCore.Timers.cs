@@ -68,6 +68,7 @@ internal sealed partial class RaftCore
         _graceEnd = _now + _options.ElectionTimeout;
         if (_electionDeadline < _graceEnd) _electionDeadline = _graceEnd;
         if (_quorumDeadline < _graceEnd) _quorumDeadline = _graceEnd;
+        if (_diskLastHeard <= _lastTick) _diskLastHeard += _now - _lastTick;
     }
 
     /// <summary>Raft §5.2: deadlines are random, so that votes are rarely split.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Identity;
@@ -73,6 +74,24 @@ public sealed class TroubleTests
         reported.ShouldBe([.. Enumerable.Repeat(MemberTrouble.None, 9), MemberTrouble.DiskHung]);
         _node.Sync();
         Beat(Leader.Beats(2)).Trouble.ShouldBe(MemberTrouble.None);
+    }
+
+    [Fact]
+    public void A_pause_of_the_process_is_not_a_hung_disk()
+    {
+        Beat(Leader.Beats(2));
+        _node.Receive(Leader.Appends(2, 2, 1, [2]));
+        Pass(timeouts: 10);
+        _node.Core.Trouble.ShouldBe(MemberTrouble.None);
+    }
+
+    [Fact]
+    public void A_member_that_lost_entries_acknowledges_no_snapshot()
+    {
+        Beat(Leader.Beats(2, commit: 3));
+        _node.Turn(new SnapshotArrived(_node.Core.Leader, 2, new(2, 1, new Membership(CoreCluster.View(3)), CoreCluster.View(3))));
+        _node.Sync();
+        Leader.Take().ShouldBeEmpty();
     }
 
     private void Pass(double timeouts)
