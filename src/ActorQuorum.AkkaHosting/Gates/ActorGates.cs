@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Akka.Event;
+using Akka.Routing;
 
 namespace ActorQuorum.AkkaHosting.Gates;
 
@@ -28,6 +29,9 @@ internal sealed class ActorGates : ActorProducerPluginBase, IExtension
     public override void AfterIncarnated(ActorBase actor, IActorContext context)
     {
         if (context is not ActorCell { Mailbox: { MessageQueue: not GatedQueue } mailbox } cell) return;
+
+        // A router forwards messages without its mailbox, so it would pass the gate's own message on to a routee.
+        if (context.Props.RouterConfig is not (null or NoRouter)) return;
         for (var path = context.Self.Path; path is not null and not RootActorPath; path = path.Parent)
         {
             if (!_gates.TryGetValue(path, out var gate) || context.Self.Equals(gate.Owner)) continue;

@@ -73,7 +73,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
                     log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
                 _refusedSince ??= Stopwatch.GetTimestamp();
                 _refusal = error;
-                await PauseAsync(s_refusedPause, _refusedSince, cancellationToken).ConfigureAwait(false);
+                await PauseAsync(s_refusedPause, _refusedSince, timeout, cancellationToken).ConfigureAwait(false);
             }
             catch (QuorumException)
             {
@@ -94,8 +94,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         while (true)
         {
             // Reads can succeed while writes fail, so the time during which the lock stays free has a limit too.
+            // It leaves time for a second attempt, because an unanswered grant is given up only near the end of its time to live.
             _freeSince = previousHolder is null ? _freeSince ?? Stopwatch.GetTimestamp() : null;
-            await PauseAsync(s_renewalPause, _freeSince, cancellationToken).ConfigureAwait(false);
+            await PauseAsync(s_renewalPause, _freeSince, timeout + locks.TimeToLive, cancellationToken).ConfigureAwait(false);
             var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
             if (holder is null && previousHolder is null) return false;
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
@@ -106,13 +107,13 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         }
     }
 
-    /// <summary>Waits, but throws as soon as the timeout has passed since <paramref name="failingSince"/>.</summary>
-    private async Task PauseAsync(TimeSpan pause, long? failingSince, CancellationToken cancellationToken)
+    /// <summary>Waits, but throws as soon as the limit has passed since <paramref name="failingSince"/>.</summary>
+    private async Task PauseAsync(TimeSpan pause, long? failingSince, TimeSpan limit, CancellationToken cancellationToken)
     {
-        var remaining = failingSince is { } start ? timeout - Stopwatch.GetElapsedTime(start) : TimeSpan.MaxValue;
+        var remaining = failingSince is { } start ? limit - Stopwatch.GetElapsedTime(start) : TimeSpan.MaxValue;
         if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, cancellationToken).ConfigureAwait(false);
         if (remaining > pause) return;
-        var message = $"the quorum did not grant the lease {Uri.UnescapeDataString(name)} within {timeout.TotalSeconds} s";
+        var message = $"the quorum did not grant the lease {Uri.UnescapeDataString(name)} within {limit.TotalSeconds} s";
         throw _refusal is { } cause ? new LeaseTimeoutException($"{message}: {cause.Message}", cause) : new LeaseTimeoutException(message);
     }
 

@@ -23,16 +23,18 @@ internal sealed class ClusterMembership : IExtension
     private readonly ConcurrentDictionary<UniqueAddress, bool> _unrecorded = new();
     private readonly CancellationTokenSource _removed = new();
     private int _hasLoggedRemoval;
+    private int _hasLoggedDenial;
 
     private ClusterMembership(ExtendedActorSystem system)
     {
         _system = system;
 
-        // The key shares the lock's prefix, so that the same permission covers both. It must not start with "LOCK/", the lock's queue.
+        // The key must not start with "LOCK/", because earlier releases would count it as the lock's holder.
         if (ResolverSettings.FindLeaseName(system) is { } leaseName)
         {
+            var key = $"{QuorumLease.GetLockName(leaseName)}-removed";
             _record = new(
-                () => new(QuorumSetup.GetStore(system), $"{QuorumLease.GetLockName(leaseName)}-removed", GetId(Cluster.SelfUniqueAddress)),
+                () => new(QuorumSetup.GetStore(system), key, GetId(Cluster.SelfUniqueAddress)) { OnDenied = () => LogDenial(key) },
                 LazyThreadSafetyMode.PublicationOnly);
         }
 
@@ -103,6 +105,13 @@ internal sealed class ClusterMembership : IExtension
         {
             _system.Log.Debug("Could not check the removed members in the quorum, retrying: {0}", error.Message);
         }
+    }
+
+    private void LogDenial(string key)
+    {
+        if (Interlocked.Exchange(ref _hasLoggedDenial, 1) != 0) return;
+        _system.Log.Warning(
+            "Removed members cannot be recorded, so both sides of a partition may survive. Allow this user to read and write {0}", key);
     }
 
     private void DownSelf()

@@ -1,3 +1,4 @@
+using ActorQuorum.Auth;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Membership;
@@ -17,10 +18,26 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
     /// <summary>The list that this member last read or wrote.</summary>
     public RemovedMembers Known => _lastRead ?? RemovedMembers.None;
 
+    /// <summary>Called when the user has no permission for the key. The resolver's lock then decides alone.</summary>
+    public Action? OnDenied { get; init; }
+
     /// <summary>Reads the list, and adds the given members in one decision unless they are already listed.</summary>
     /// <returns>False if this member was removed. Nothing is written in that case.</returns>
     /// <exception cref="QuorumException">The store did not answer. Retrying is safe.</exception>
     public async Task<bool> TryAddAsync(IReadOnlyCollection<string> members, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await UpdateAsync(members, cancellationToken).ConfigureAwait(false);
+        }
+        catch (QuorumException error) when (error.Message.Contains(AuthRefusal.Denied.Error, StringComparison.Ordinal))
+        {
+            OnDenied?.Invoke();
+            return true;
+        }
+    }
+
+    private async Task<bool> UpdateAsync(IReadOnlyCollection<string> members, CancellationToken cancellationToken)
     {
         while (!_isSelfRemoved)
         {

@@ -53,6 +53,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _store.Term;
 
+    internal TimeSpan TimeToLive => _options.TimeToLive;
+
     /// <summary>Acquires a lock, waiting until it is free.</summary>
     /// <param name="name">The name of the lock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>

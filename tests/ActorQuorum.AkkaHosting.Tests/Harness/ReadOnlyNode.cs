@@ -4,7 +4,8 @@ using ActorQuorum.KeyValues.Watches;
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that answers reads. It fails every write with the given error, or never answers it if the error is null.</summary>
-internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error) : IQuorumNode, IWatchedNode
+internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error, string message = "the write failed")
+    : IQuorumNode, IWatchedNode
 {
     public NodeStatus Status => node.Status;
 
@@ -14,7 +15,7 @@ internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error) : IQuoru
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => error is null
         ? new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken)
-        : Task.FromException<CommandResult>(new QuorumException(error.Value, "the write failed"));
+        : Task.FromException<CommandResult>(new QuorumException(error.Value, message));
 
     public Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>

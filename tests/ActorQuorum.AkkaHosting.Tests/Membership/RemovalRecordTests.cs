@@ -1,4 +1,5 @@
 using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.AkkaHosting.Tests.Harness;
 
 namespace ActorQuorum.AkkaHosting.Tests.Membership;
 
@@ -17,6 +18,18 @@ public sealed class RemovalRecordTests
             new RemovalRecord(store, Key, self).TryAddAsync([.. members.Except([self])], default))).InTime();
 
         results.Count(isWinner => isWinner).ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_member_without_permission_for_the_record_survives_and_is_warned()
+    {
+        await using var quorum = await InMemoryCluster.StartAsync(1);
+        var node = new ReadOnlyNode(await quorum.LeaderAsync(), QuorumError.Refused, "etcdserver: permission denied");
+        var warnings = 0;
+
+        (await new RemovalRecord(new(node), Key, "a") { OnDenied = () => warnings++ }.TryAddAsync(["b"], default)).ShouldBeTrue();
+
+        warnings.ShouldBe(1);
     }
 
     [Fact]
