@@ -99,7 +99,8 @@ public sealed class QuorumLeases
     }
 
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
-    internal static long NewLeaseId() => Math.Max(1, (long)(QuorumNode.NewId() >> 1));
+    /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>
+    internal static long NewLeaseId() => (long)(QuorumNode.NewId() >> 1) | (1L << 62);
 
     private static CommandResult? NullIfNotFound(CommandResult result) =>
         result.Error == Refusal.NoSuchLease.Error ? null : QuorumStore.EnsureSuccess(result);
