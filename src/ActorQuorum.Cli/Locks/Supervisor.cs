@@ -44,7 +44,7 @@ internal static partial class Supervisor
     private static async Task<int> SuperviseAsync(Process command, DeadlineReader lease, SignalForwarder signals)
     {
         // The command stays in aq's process group, so it keeps the terminal. This process leaves, so that Ctrl-Z does not pause it.
-        var session = GetSession(0);
+        var self = ProcessEntry.Current;
         _ = CreateSession();
 
         var exited = command.WaitForExitAsync();
@@ -52,9 +52,11 @@ internal static partial class Supervisor
 
         // A command that ends by itself may have started a daemon on purpose.
         var isFinished = !isTerminated && !signals.HasSignal && !IsSignalExit(command.ExitCode);
-        var tree = Descendants.CreateTree(isWork: process => !isFinished || process.Session == session, command);
+        var tree = Descendants.CreateTree(isWork: process => !isFinished || !process.IsDaemon(self), command);
         if (!isTerminated && (!Descendants.Exist || (isFinished && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
             return command.ExitCode;
+
+        if (isFinished) CommandLine.WriteError("ending the command's background processes; start them with setsid or nohup to keep them");
 
         // After a loss, another holder may be running already.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);
@@ -77,9 +79,6 @@ internal static partial class Supervisor
             return true;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "getsid")]
-    private static partial int GetSession(int process);
 
     [LibraryImport("libc", EntryPoint = "setsid")]
     private static partial int CreateSession();

@@ -7,10 +7,11 @@ namespace ActorQuorum.ChildProcesses;
 /// <summary>A process as Linux describes it in <c>/proc</c>.</summary>
 /// <param name="Id">The process id.</param>
 /// <param name="Parent">The id of the parent.</param>
-/// <param name="Session">The id of the session. A daemon starts its own session.</param>
+/// <param name="Session">The id of the session.</param>
 /// <param name="StartTime">The start time in clock ticks. It distinguishes processes that had the same id.</param>
 /// <param name="IsZombie">Whether the process has exited, and its parent has not read the exit code yet.</param>
-internal sealed partial record ProcessEntry(int Id, int Parent, int Session, long StartTime, bool IsZombie)
+/// <param name="IgnoresHangup">Whether the process ignores SIGHUP, as it does under <c>nohup</c>.</param>
+internal sealed partial record ProcessEntry(int Id, int Parent, int Session, long StartTime, bool IsZombie, bool IgnoresHangup)
 {
     public const int Kill = 9;
     public const int Terminate = 15;
@@ -37,6 +38,9 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
         _ = SendSignal(id, signal);
     }
 
+    /// <summary>Whether the process was detached from an ancestor on purpose, with <c>setsid</c> or <c>nohup</c>.</summary>
+    public bool IsDaemon(ProcessEntry ancestor) => Session != ancestor.Session || (IgnoresHangup && !ancestor.IgnoresHangup);
+
     /// <summary>Whether the process was started with this environment variable.</summary>
     public bool HasVariable(string name, string value) =>
         ReadFile($"/proc/{Id}/environ", MaxEnvironmentBytes).Contains($"{name}={value}\0", StringComparison.Ordinal);
@@ -46,9 +50,11 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
         // The format is "ID (PROGRAM) STATE PARENT GROUP SESSION ...". The program's name can contain spaces and parentheses.
         var text = ReadFile($"/proc/{name}/stat", MaxStatusBytes);
         var fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (fields.Length < 20) return null;
+        if (fields.Length < 31) return null;
         var id = text[..text.IndexOf(' ', StringComparison.Ordinal)];
-        return new((int)Parse(id), (int)Parse(fields[1]), (int)Parse(fields[3]), Parse(fields[19]), IsZombie: fields[0] is "Z" or "X");
+        return new(
+            (int)Parse(id), (int)Parse(fields[1]), (int)Parse(fields[3]), Parse(fields[19]),
+            IsZombie: fields[0] is "Z" or "X", IgnoresHangup: (Parse(fields[30]) & 1) != 0);
 
         static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);
     }

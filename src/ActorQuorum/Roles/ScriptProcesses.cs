@@ -38,6 +38,6 @@ internal sealed class ScriptProcesses
         return new(
             isRoot: process => (process.Id == script?.Id && !script.HasExited)
                 || (process.StartTime >= self.StartTime && process.HasVariable(Variable, Id)),
-            isWork: process => !process.IsZombie && (!sparesDaemons || process.Session == self.Session));
+            isWork: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
     }
 }

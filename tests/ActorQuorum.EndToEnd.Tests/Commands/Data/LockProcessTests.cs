@@ -30,7 +30,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     [InlineData($"(setsid {StubbornWorker} &); {ReadLine}", Signals.Stop)]
     public async Task A_signal_to_aq_ends_all_descendants_before_the_next_holder_starts(string script, int signal)
     {
-        await using var holder = await StartAsync(script, timeToLive: signal == Signals.Terminate ? "60s" : "8s");
+        await using var holder = await StartAsync(script, timeToLive: signal == Signals.Terminate ? "60s" : "15s");
 
         Signals.Send(holder.Id, signal);
 
@@ -52,15 +52,22 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
         (await holder.WaitForExitAsync()).ShouldBe(3, holder.ToString());
     }
 
-    [Fact]
-    public async Task A_command_that_exits_can_leave_a_daemon_but_no_other_process()
+    [Theory]
+    [InlineData("setsid")]
+    [InlineData("nohup")]
+    public async Task A_command_that_exits_can_leave_a_daemon_but_no_other_process(string detach)
     {
-        await using var holder = await StartAsync($"setsid {Worker} & sleep 150 >/dev/null 2>&1 & echo $! >&2; read line");
+        // The tests themselves may run under nohup.
+        await using var holder = CliProcess.StartProgram(
+            "env", "--default-signal=HUP", "dotnet", CliProcess.Library, "lock", _name, "--endpoints", three.Cluster.Endpoints,
+            "--ttl", "60s", "--", "sh", "-c", $"{detach} {Worker} & sleep 150 >/dev/null 2>&1 & echo $! >&2; read line");
+        await FindWorkerAsync(holder);
 
         holder.Type("");
 
         (await holder.WaitForExitAsync()).ShouldBe(0, holder.ToString());
-        (IsWorkerRunning, Directory.Exists($"/proc/{holder.Errors}")).ShouldBe((true, false));
+        (IsWorkerRunning, Directory.Exists($"/proc/{holder.Errors.Split('\n')[0]}")).ShouldBe((true, false));
+        holder.Errors.ShouldContain("start them with setsid or nohup");
     }
 
     [Fact]
