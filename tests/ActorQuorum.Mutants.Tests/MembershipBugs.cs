@@ -54,10 +54,12 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit("src/ActorQuorum.Core/Raft/RaftCore.Commitment.cs",
                 "_memberships.Latest.GetQuorumIndex(GetMatchIndex)",
                 "(_memberships.Latest.IsVoter(Self) ? _memberships.Latest "
-                + ": _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"))
+                + ": _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"),
 
-            // A leader removes itself only if no other node takes over. The bug also requires the leader's disk to be faster than a
-            // follower's.
+            // Not a bug: a leader removes itself only if no other node takes over, and this edit makes that case frequent.
+            new Edit(Changes, "OnHandOver(next);", ""))
+
+            // The bug requires the leader's disk to be faster than a follower's.
             with { Faults = ["Loss", "SlowDisk", "HandOver"] },
         Bug("pending promotion never times out", new Edit(Promotion, "if (_now - since < member.Timeout) continue;", "continue;")),
         Bug("new member promoted before it has caught up",
