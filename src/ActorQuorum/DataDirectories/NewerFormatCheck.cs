@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.Log;
@@ -19,9 +20,8 @@ internal static class NewerFormatCheck
             CheckSnapshot(files, Path.Combine(snapshots, name));
 
         string log = EraDirectories.GetLogPath(root, era);
-        byte[] buffer = [];
         foreach (string name in List(files, log).Where(name => SegmentHeader.ParseFileName(name) is not null))
-            CheckSegment(files, Path.Combine(log, name), ref buffer);
+            CheckSegment(files, Path.Combine(log, name));
     }
 
     private static void CheckSnapshot(IFileSystem files, string path)
@@ -36,21 +36,26 @@ internal static class NewerFormatCheck
         }
     }
 
-    private static void CheckSegment(IFileSystem files, string path, ref byte[] buffer)
+    private static unsafe void CheckSegment(IFileSystem files, string path)
     {
         using IFile file = files.OpenRead(path);
         int length = (int)Math.Min(file.Length, WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes);
-        if (buffer.Length < length)
-            buffer = GC.AllocateUninitializedArray<byte>(length);
-        ReadOnlySpan<byte> bytes = buffer.AsSpan(0, file.Read(0, buffer.AsSpan(0, length)));
+
+        // Recovery follows and can need nearly all of a limited heap, so this check leaves no large arrays there.
+        void* buffer = NativeMemory.Alloc((nuint)length);
         try
         {
+            ReadOnlySpan<byte> bytes = new(buffer, file.Read(0, new Span<byte>(buffer, length)));
             _ = SegmentHeader.Read(bytes, path, out uint crc);
             for (int at = SegmentHeader.SizeBytes; Record.TryRead(bytes, at, crc, out Record record) is null; at += record.SizeBytes)
                 RecordFormat.ThrowIfNewer(record, path, at);
         }
         catch (StorageDamagedException)
         {
+        }
+        finally
+        {
+            NativeMemory.Free(buffer);
         }
     }
 
