@@ -113,7 +113,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     {
         Skip.If(CliProcess.Find("script") is null, "The program script is not installed.");
         using var folder = new ScratchFolder();
-        var job = folder.Write("job", $"trap 'exit 9' INT; read line </dev/tty; echo got $line; nohup {Worker} | cat & read line");
+        var job = folder.Write("job", $"trap 'exit 9' INT; read line </dev/tty; echo got $line; {Worker} | cat & read line");
         await using var terminal = CliProcess.StartProgram(
             "script", "-qec", $"exec dotnet '{CliProcess.Library}' lock {_name} --endpoints {three.Cluster.Endpoints} -- sh '{job}'",
             "/dev/null");
@@ -124,6 +124,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
         terminal.Press('\x03');
 
         (await terminal.WaitForExitAsync()).ShouldBe(9, terminal.ToString());
+        terminal.Output.ShouldContain("ending the command's background processes");
         IsWorkerRunning.ShouldBeFalse();
     }
 
