@@ -9,7 +9,7 @@ namespace ActorQuorum.Snapshots;
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="Group">The Raft group.</param>
 /// <param name="Metadata">The last entry in the snapshot, and the membership at that entry.</param>
-/// <param name="Created">When the snapshot was started. This value is informational only.</param>
+/// <param name="Created">When the snapshot was started. This value is informational only. A time before 1970 is stored as 1970.</param>
 internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetadata Metadata, DateTimeOffset Created)
 {
     public const uint FormatVersion = 1;
@@ -41,7 +41,7 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
         BinaryPrimitives.WriteUInt32LittleEndian(into[8..], FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(into[12..], bytes.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(into[16..], ClusterId);
-        BinaryPrimitives.WriteInt64LittleEndian(into[24..], Created.ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt64LittleEndian(into[24..], Math.Max(Created.ToUnixTimeMilliseconds(), 0));
         BinaryPrimitives.WriteInt32LittleEndian(into[32..], Group);
         BinaryPrimitives.WriteInt32LittleEndian(into[36..], metadata.Length);
         metadata.CopyTo(into[FixedBytes..]);
