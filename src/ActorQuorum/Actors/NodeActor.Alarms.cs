@@ -37,6 +37,7 @@ internal sealed partial class NodeActor
         if (now.Role != Role.Leader || (before.Role == Role.Leader && before.Term == now.Term)) return;
         _compaction.Restart(now.LastIndex);
         _alarm.Restart(now.LastIndex);
+        _leaseTimes.Restart(now.LastIndex);
         _shortages.Clear();
         _leaderSince = context.Now;
         RestartChecks();

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Requests;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Features;
+using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
@@ -19,6 +21,8 @@ internal sealed partial class NodeActor
     private const int ExpiriesPerTick = 10;
 
     private readonly LeaseClock _leases = new();
+    private readonly LeaseTimeRecorder _recorder = new();
+    private readonly LeaderCommand _leaseTimes = new(long.MinValue + 3);
 
     /// <summary>
     /// Expiry commands that were proposed but are not in the log yet. Their ids are negative so as not to collide with request ids.
@@ -26,27 +30,44 @@ internal sealed partial class NodeActor
     private readonly Dictionary<long, ImmutableArray<long>> _expiries = [];
     private long _lastExpiry;
 
+    /// <summary>The term in which this node has last restarted the timers of all leases.</summary>
+    private long _leaseTerm;
+
     private bool IsLeading => view.Core.Role == Role.Leader;
+
+    private bool KeepsLeases => IsLeading && _leaseTerm == view.Core.Term;
 
     private void OnLeasesChanged(LeaseChanges changes)
     {
         _leases.Apply(changes, context.Now);
+        _recorder.Apply(changes);
         tally.Leases = _leases.Count;
 
-        // A keep-alive may be waiting to learn whether its lease has expired.
+        // A keep-alive may be waiting to learn whether its lease has expired, or for its recorded time to be erased.
         if (IsLeading) RouteWaiting();
     }
 
-    private void RestartLeases(CoreStatus before, CoreStatus now)
+    /// <summary>Starts the timers once all earlier entries are applied, because one of them may erase a recorded time.</summary>
+    private void StartLeases()
     {
-        if (now.Role != Role.Leader || (before.Role == Role.Leader && before.Term == now.Term)) return;
+        if (!IsLeading || KeepsLeases || !_leaseTimes.IsReady(view.Core.AppliedIndex)) return;
+        _leaseTerm = view.Core.Term;
         _expiries.Clear();
         _leases.Restart(context.Now);
+        _recorder.Restart(context.Now);
+        RouteWaiting();
+    }
+
+    private void RecordLeaseTimes()
+    {
+        if (!KeepsLeases || Levels.Level < FeatureLevel.LeaseTimes || !_leaseTimes.IsReady(view.Core.AppliedIndex)) return;
+        if (_recorder.TakeCommand(_leases, context.Now, mayRecord: view.DiskSpace == DiskSpace.Enough) is { } command)
+            context.Election.Tell(_leaseTimes.Send(command, view.Core.Term));
     }
 
     private void ExpireLeases()
     {
-        if (!IsLeading) return;
+        if (!KeepsLeases) return;
         for (var i = 0; i < ExpiriesPerTick; i++)
         {
             var expired = _leases.TakeExpired(context.Now, LeasesPerExpiry);
@@ -72,10 +93,12 @@ internal sealed partial class NodeActor
     /// <summary>
     /// Applies a keep-alive before leadership is confirmed, so that the lease does not expire during the confirmation.
     /// </summary>
-    /// <returns>False if the lease's expiry is already proposed. The request then waits for the outcome.</returns>
+    /// <returns>False if the request must first wait for an entry of the log.</returns>
     private bool PrepareLease(Request request)
     {
-        if (ReadLeaseRequest(request, out var kind) is { } id && RenewOrFindLease(kind, id, out _, out _) == LeaseState.Expiring)
+        if (!KeepsLeases
+            || (ReadLeaseRequest(request, out var kind) is { } id
+                && RenewOrFindLease(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded))
         {
             _pending.Defer(request);
             return false;
@@ -90,7 +113,7 @@ internal sealed partial class NodeActor
     /// </summary>
     private void AnswerLease(Request request)
     {
-        if (!IsLeading)
+        if (!KeepsLeases)
         {
             Requeue(request);
             return;
@@ -105,7 +128,7 @@ internal sealed partial class NodeActor
         {
             switch (RenewOrFindLease(kind, id, out var ttlSeconds, out var grantedTtlSeconds))
             {
-                case LeaseState.Expiring: _pending.Defer(request); return;
+                case LeaseState.Expiring or LeaseState.Recorded: _pending.Defer(request); return;
                 case LeaseState.Unknown: result = Refusal.NoSuchLease.At(view.Revision); break;
                 default: result = new(0, null, view.Revision, LeaseAnswers.Encode(id, ttlSeconds, grantedTtlSeconds)); break;
             }
@@ -124,7 +147,13 @@ internal sealed partial class NodeActor
     private LeaseState RenewOrFindLease(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
     {
         grantedTtlSeconds = 0;
-        if (kind == CommandKind.LeaseKeepAlive) return _leases.Renew(id, context.Now, out ttlSeconds);
+        if (kind == CommandKind.LeaseKeepAlive)
+        {
+            var renewed = _leases.Renew(id, context.Now, out ttlSeconds);
+            if (renewed == LeaseState.Recorded) _recorder.Erase(id);
+            return renewed;
+        }
+
         var state = _leases.Find(id, context.Now, out grantedTtlSeconds, out var remaining);
         ttlSeconds = (long)remaining.TotalSeconds;
         return state;

@@ -117,6 +117,7 @@ internal sealed partial class NodeActor
             OnExpiryRefused(refused);
             _compaction.Refused(refused);
             _alarm.Refused(refused);
+            _leaseTimes.Refused(refused);
             Levels.Refused(refused);
             return;
         }

@@ -82,7 +82,6 @@ internal sealed partial class NodeActor(
         view.Core = turn.Status;
         if (turn.Membership?.Configuration is { } configuration) ApplyConfiguration(configuration);
         CheckProcessorsAsLeader(before, turn.Status);
-        RestartLeases(before, turn.Status);
         RestartLeaderCommands(before, turn.Status);
         if (turn.Status.Leader != before.Leader) RaiseLevel();
         foreach (var change in turn.RoleChanges)
@@ -98,6 +97,7 @@ internal sealed partial class NodeActor(
             OnExpiryLogged(accepted);
             _compaction.Logged(accepted);
             _alarm.Logged(accepted);
+            _leaseTimes.Logged(accepted);
             _pending.MarkLogged(accepted);
         }
 
@@ -106,6 +106,7 @@ internal sealed partial class NodeActor(
         foreach (var ready in turn.Reads) FetchView(ready);
         if (turn.Status.Leader != before.Leader && !turn.Status.Leader.IsNone) RetryQueries(turn.Status.Leader);
         if (CanRetryWaiting(turn, before.Leader) || (view.IsDetached && turn.Membership?.Configuration is not null)) RouteWaiting();
+        StartLeases();
     }
 
     /// <summary>
@@ -179,6 +180,7 @@ internal sealed partial class NodeActor(
         Levels.LogLevel();
         RaiseLevel();
         ExpireLeases();
+        RecordLeaseTimes();
         CompactIfDue();
         WatchSpace();
         CheckStates();

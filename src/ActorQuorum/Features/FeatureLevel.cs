@@ -11,8 +11,11 @@ internal static class FeatureLevel
     /// <summary>The level of a log without a level entry, and of a member that reports no level.</summary>
     public const int Initial = 1;
 
+    /// <summary>The first level at which leaders record the remaining time of leases.</summary>
+    public const int LeaseTimes = 3;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 2;
+    public const int Current = 3;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -48,6 +48,9 @@ internal enum CommandKind : byte
     /// <summary>A command that a restore, <c>solo</c> or <c>recover</c> writes into the log (see <see cref="SkipCommand"/>).</summary>
     SkipRevisions = 13,
 
+    /// <summary>A command proposed by the leader: the remaining time of leases, for later leaders.</summary>
+    LeaseTimes = 14,
+
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
     LeaseKeepAlive = 20,
 

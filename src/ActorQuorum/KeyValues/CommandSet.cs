@@ -27,6 +27,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.Alarm] = 1,
         [CommandKind.ClusterAlarm] = 1,
         [CommandKind.SkipRevisions] = 2,
+        [CommandKind.LeaseTimes] = FeatureLevel.LeaseTimes,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

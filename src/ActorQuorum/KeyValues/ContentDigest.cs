@@ -42,6 +42,7 @@ internal static class ContentDigest
             Add(hash, lease.Id);
             Add(hash, lease.TtlSeconds);
             Add(hash, lease.Keys.Count);
+            if (lease.RemainingMilliseconds > 0) Add(hash, lease.RemainingMilliseconds);
         }
 
         hash.AppendData(view.Auth.Encode());

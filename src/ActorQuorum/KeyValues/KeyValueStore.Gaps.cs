@@ -16,6 +16,9 @@ internal sealed partial class KeyValueStore
         if (Gaps.All is { Length: RevisionGaps.MaxCount } gaps && gaps[0].After > _compacted.Value) CompactTo(gaps[0].After);
         _revision = skip.ApplyTo(_revision);
         _index.History.SkipTo(_revision);
+
+        // The old cluster may have renewed any lease after this data was saved.
+        foreach (var lease in _index.Leases.All.Where(lease => lease.RemainingMilliseconds > 0)) RecordLeaseTime(lease, 0);
         _view = null;
         return Answer(ReadOnlyMemory<byte>.Empty);
     }

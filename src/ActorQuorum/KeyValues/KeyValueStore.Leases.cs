@@ -24,7 +24,7 @@ internal sealed partial class KeyValueStore
         var (count, leases) = IsUnfinished ? (_earlierLeaseChanges, _view!.Index.Leases) : (_leaseChanges.Count, _index.Leases);
         if (count == 0 && !_areLeasesReplaced) return null;
         LeaseChanges changes = _areLeasesReplaced
-            ? new(true, [.. leases.All.Select(lease => new LeaseChange(LeaseChangeKind.Granted, lease.Id, lease.TtlSeconds))])
+            ? new(true, [.. leases.All.Select(lease => LeaseChange.Of(LeaseChangeKind.Granted, lease))])
             : new(false, [.. _leaseChanges.Take(count)]);
         _leaseChanges.RemoveRange(0, count);
         (_earlierLeaseChanges, _areLeasesReplaced) = (0, false);
@@ -52,6 +52,23 @@ internal sealed partial class KeyValueStore
         if (_index.Leases.Find(fields.Id) is not { } lease) return Refusal.NoSuchLease.At(_revision);
         _leaseChanges.Add(new(LeaseChangeKind.Removed, lease.Id, lease.TtlSeconds));
         return Delete(lease.Keys, lease.Keys.Count, default, _index.Leases.Without(lease.Id));
+    }
+
+    private CommandResult RecordLeaseTimes(ReadOnlyMemory<byte> request)
+    {
+        if (!LeaseRequests.TryReadTimes(request, out var times)) return Refusal.MalformedMessage.At(_revision);
+        foreach (var (id, remainingMilliseconds) in times)
+            if (_index.Leases.Find(id) is { } lease)
+                RecordLeaseTime(lease, Math.Min(remainingMilliseconds, lease.TtlMilliseconds));
+        _view = null;
+        return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+
+    private void RecordLeaseTime(Lease lease, long remainingMilliseconds)
+    {
+        var recorded = lease with { RemainingMilliseconds = remainingMilliseconds };
+        _index.Leases = _index.Leases.Replace(recorded);
+        _leaseChanges.Add(LeaseChange.Of(LeaseChangeKind.TimeRecorded, recorded));
     }
 
     /// <summary>Removes expired leases and deletes their keys in a single revision. Leases that no longer exist are ignored.</summary>

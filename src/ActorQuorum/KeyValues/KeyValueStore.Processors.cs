@@ -17,8 +17,8 @@ internal sealed partial class KeyValueStore
         if (!Command.TryDecode(command, out var kind, out var request) || Commands.GetLevel(kind, request) == FeatureLevel.Unknown)
             return Refusal.UnknownCommand.At(0);
 
-        // A program must not propose this command. Only the creation of a new cluster adds it to the log.
-        if (kind == CommandKind.SkipRevisions) return Refusal.UnknownCommand.At(0);
+        // A program must not propose these commands. Only the node itself adds them to the log.
+        if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes) return Refusal.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);
         processor = fields.Name;

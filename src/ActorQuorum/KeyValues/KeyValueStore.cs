@@ -147,6 +147,7 @@ internal sealed partial class KeyValueStore : IStateMachine
             CommandKind.LeaseGrant => Grant(request),
             CommandKind.LeaseRevoke => Revoke(request),
             CommandKind.LeasesExpired => Expire(request),
+            CommandKind.LeaseTimes => RecordLeaseTimes(request),
             CommandKind.Auth => ChangeAuth(request),
             CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),

@@ -23,6 +23,8 @@ internal sealed class LevelRollout(MemberId self, IStateMachine machine, IPeers 
     /// <summary>Whether the cluster has reached the highest level of this release. If so, nothing is left to do.</summary>
     public bool IsComplete => machine.Level >= machine.Commands.SupportedLevel;
 
+    public int Level => machine.Level;
+
     /// <summary>Returns the entry that the leader must propose now, if any.</summary>
     /// <param name="members">All members of the latest configuration, including learners.</param>
     /// <param name="term">The leader's term.</param>

@@ -11,6 +11,9 @@ internal enum LeaseState
 
     /// <summary>The lease has expired and can no longer be renewed, because its removal may already be in the log.</summary>
     Expiring,
+
+    /// <summary>The lease was renewed, but the log may give it less time. That record must be erased before the client is told.</summary>
+    Recorded,
 }
 
 /// <summary>
@@ -29,6 +32,9 @@ internal sealed class LeaseClock
     /// </summary>
     private const int MaxEntriesPerCall = 1000;
 
+    /// <summary>The time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
+    private const long MinRecordedTtlSeconds = 5;
+
     private readonly Dictionary<long, Countdown> _leases = [];
     private readonly PriorityQueue<Countdown, TimeSpan> _queue = new();
 
@@ -45,18 +51,21 @@ internal sealed class LeaseClock
             _queue.Clear();
         }
 
-        foreach (var (kind, id, ttlSeconds) in changes.Changes)
+        foreach (var (kind, id, ttlSeconds, remainingMilliseconds) in changes.Changes)
         {
+            var recorded = TimeSpan.FromMilliseconds(remainingMilliseconds);
             if (kind == LeaseChangeKind.Removed) _leases.Remove(id);
-            else if (kind == LeaseChangeKind.Granted) Start(_leases[id] = new(id, ttlSeconds), now);
-            else CancelExpiry([id]);
+            else if (kind == LeaseChangeKind.Granted) Start(_leases[id] = new(id, ttlSeconds) { Recorded = recorded }, now);
+            else if (kind == LeaseChangeKind.Postponed) CancelExpiry([id]);
+            else if (_leases.TryGetValue(id, out var lease)) (lease.Recorded, lease.IsBeingRecorded) = (recorded, false);
         }
 
         if (_queue.Count > MaxStaleEntries + (2 * _leases.Count)) Rebuild();
     }
 
     /// <summary>
-    /// Resets every lease to its full TTL. A new leader calls this method, because the old leader may have just renewed any lease.
+    /// Gives every lease its recorded time, or its full TTL if it has none, because the old leader may have just renewed it. A new
+    /// leader calls this method after it has applied all entries of earlier terms.
     /// </summary>
     public void Restart(TimeSpan now)
     {
@@ -67,8 +76,10 @@ internal sealed class LeaseClock
     public LeaseState Renew(long id, TimeSpan now, out long ttlSeconds)
     {
         var state = Find(id, now, out ttlSeconds, out _);
-        if (state == LeaseState.Alive) _leases[id].Deadline = now + _leases[id].Ttl;
-        return state;
+        if (state != LeaseState.Alive) return state;
+        var lease = _leases[id];
+        (lease.Deadline, lease.WasRenewed) = (now + lease.Ttl, true);
+        return lease.IsBeingRecorded || lease.Recorded > TimeSpan.Zero ? LeaseState.Recorded : LeaseState.Alive;
     }
 
     public LeaseState Find(long id, TimeSpan now, out long ttlSeconds, out TimeSpan remaining)
@@ -116,9 +127,26 @@ internal sealed class LeaseClock
         }
     }
 
+    /// <summary>Returns the leases that would gain at least <paramref name="gain"/> from a change of leader, and seem abandoned.</summary>
+    public IEnumerable<long> FindIdle(TimeSpan now, TimeSpan gain) =>
+        _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeOfNewLeader - (lease.Deadline - now) >= gain)
+            .Select(lease => lease.Id);
+
+    /// <summary>Returns the time to record for a lease, or null if it is no longer idle. From now on, a renewal must erase it.</summary>
+    public LeaseTime? BeginRecording(long id, TimeSpan now)
+    {
+        if (!_leases.TryGetValue(id, out var lease) || !IsIdle(lease, now)) return null;
+        lease.IsBeingRecorded = true;
+        return new(id, (long)Math.Ceiling((lease.Deadline - now).TotalMilliseconds));
+    }
+
+    /// <summary>Clients renew after a third of the TTL. A lease that this leader has renewed is therefore idle only after half.</summary>
+    private static bool IsIdle(Countdown lease, TimeSpan now) =>
+        lease.TtlSeconds >= MinRecordedTtlSeconds && lease.Deadline > now && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);
+
     private void Start(Countdown lease, TimeSpan now)
     {
-        (lease.Deadline, lease.IsExpiring) = (now + lease.Ttl, false);
+        (lease.Deadline, lease.IsExpiring, lease.WasRenewed, lease.IsBeingRecorded) = (now + lease.TimeOfNewLeader, false, false, false);
         _queue.Enqueue(lease, lease.Deadline);
     }
 
@@ -141,5 +169,16 @@ internal sealed class LeaseClock
         public TimeSpan Deadline { get; set; }
 
         public bool IsExpiring { get; set; }
+
+        /// <summary>The remaining time in the applied log; zero if there is none.</summary>
+        public TimeSpan Recorded { get; set; }
+
+        public TimeSpan TimeOfNewLeader => Recorded > TimeSpan.Zero ? Recorded : Ttl;
+
+        /// <summary>Whether a remaining time was proposed, and has not been applied yet.</summary>
+        public bool IsBeingRecorded { get; set; }
+
+        /// <summary>Whether this node has renewed the lease in its current term.</summary>
+        public bool WasRenewed { get; set; }
     }
 }

@@ -41,7 +41,10 @@ internal struct LeaseFields : IWireFields
     }
 }
 
-/// <summary>Encodes lease commands and queries. All except <see cref="Expire"/> use etcd's request messages.</summary>
+/// <summary>The remaining time of a lease; zero for its full time to live.</summary>
+internal readonly record struct LeaseTime(long Id, long RemainingMilliseconds);
+
+/// <summary>Encodes lease commands and queries. Those that clients send use etcd's request messages.</summary>
 internal static class LeaseRequests
 {
     public static ReadOnlyMemory<byte> Grant(long id, long ttlSeconds, in Caller caller = default) =>
@@ -79,6 +82,37 @@ internal static class LeaseRequests
         while (reader.Next())
         {
             if (reader.Tag == WireReader.MakeTag(1, WireType.Varint)) ids.Add(reader.Number());
+            else reader.Skip();
+        }
+
+        return !reader.IsDamaged;
+    }
+
+    /// <summary>A command that records remaining times. Each id (field 1) is followed by its time (field 2), unless that is zero.</summary>
+    public static ReadOnlyMemory<byte> RecordTimes(IReadOnlyList<LeaseTime> times)
+    {
+        var buffer = new byte[Command.PrefixBytes + times.Sum(
+            time => WireWriter.NumberFieldSize((ulong)time.Id) + WireWriter.NumberFieldSize((ulong)time.RemainingMilliseconds))];
+        var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
+        foreach (var (id, remainingMilliseconds) in times)
+        {
+            writer.Number(1, id);
+            writer.Number(2, remainingMilliseconds);
+        }
+
+        return Command.AddPrefix(buffer, CommandKind.LeaseTimes, Caller.Process);
+    }
+
+    /// <summary>Reads a <see cref="RecordTimes"/> command. Returns false if the command is malformed.</summary>
+    public static bool TryReadTimes(ReadOnlyMemory<byte> request, out List<LeaseTime> times)
+    {
+        times = [];
+        var reader = new WireReader(request.Span);
+        while (reader.Next())
+        {
+            if (reader.Tag == WireReader.MakeTag(1, WireType.Varint)) times.Add(new(reader.Number(), 0));
+            else if (reader.Tag == WireReader.MakeTag(2, WireType.Varint) && times.Count > 0)
+                times[^1] = new(times[^1].Id, Math.Max(reader.Number(), 0));
             else reader.Skip();
         }
 

@@ -3,7 +3,13 @@ using System.Collections.Immutable;
 namespace ActorQuorum.KeyValues.Leases;
 
 /// <summary>A lease and the keys that are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
-internal sealed record Lease(long Id, long TtlSeconds, ImmutableSortedSet<byte[]> Keys);
+internal sealed record Lease(long Id, long TtlSeconds, ImmutableSortedSet<byte[]> Keys)
+{
+    /// <summary>The time that a new leader gives this lease; zero for the full time to live.</summary>
+    public long RemainingMilliseconds { get; init; }
+
+    public long TtlMilliseconds => TtlSeconds * TimeSpan.MillisecondsPerSecond;
+}
 
 /// <summary>
 /// The leases of a store. The table is immutable, so views, snapshots and transaction rollbacks only need to keep a reference.
@@ -29,14 +35,20 @@ internal sealed class LeaseTable
     public IEnumerable<Lease> All => _leases.Values;
 
     /// <summary>Creates a table from a snapshot. The keys of each lease must be in ascending order.</summary>
-    public static LeaseTable Restored(IEnumerable<(long Id, long TtlSeconds, IEnumerable<byte[]> Keys)> leases) => new(
+    public static LeaseTable Restored(IEnumerable<(long Id, long TtlSeconds, long Remaining, IEnumerable<byte[]> Keys)> leases) => new(
         leases.ToImmutableSortedDictionary(
-            lease => lease.Id, lease => new Lease(lease.Id, lease.TtlSeconds, lease.Keys.ToImmutableSortedSet(KeyOrder.Instance))));
+            lease => lease.Id,
+            lease => new Lease(lease.Id, lease.TtlSeconds, lease.Keys.ToImmutableSortedSet(KeyOrder.Instance))
+            {
+                RemainingMilliseconds = lease.Remaining,
+            }));
 
     public Lease? Find(long id) => _leases.GetValueOrDefault(id);
 
     /// <summary>Adds a lease without keys.</summary>
     public LeaseTable With(long id, long ttlSeconds) => new(_leases.Add(id, new(id, ttlSeconds, s_noKeys)));
+
+    public LeaseTable Replace(Lease lease) => new(_leases.SetItem(lease.Id, lease));
 
     /// <summary>Removes a lease. Its keys must be deleted separately.</summary>
     public LeaseTable Without(long id) => new(_leases.Remove(id));

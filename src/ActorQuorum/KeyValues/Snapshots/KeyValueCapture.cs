@@ -17,11 +17,14 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
     public const byte FormatWithoutLevel = 2;
 
-    /// <summary>The first byte of the state at all higher levels. The level follows it.</summary>
+    /// <summary>The first byte of the state at level 2. The level follows it.</summary>
     public const byte Format = 3;
 
     /// <summary>The first byte of a state with skipped revisions. Such a state is never at the initial level.</summary>
     public const byte FormatWithGaps = 4;
+
+    /// <summary>The first byte of the state from level 3 on. It has the list of gaps, even if empty, and the leases' times.</summary>
+    public const byte FormatWithLeaseTimes = 5;
 
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
@@ -29,6 +32,8 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     private KeyVersion? _next;
     private bool _isHeaderWritten;
     private bool _areKeysWritten;
+
+    private bool HasLeaseTimes => view.Level >= FeatureLevel.LeaseTimes;
 
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
@@ -57,6 +62,7 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
             {
                 sink.WriteId(_leases.Current.Id);
                 sink.WriteNumber(_leases.Current.TtlSeconds);
+                if (HasLeaseTimes) sink.WriteNumber(_leases.Current.RemainingMilliseconds);
             }
             else
             {
@@ -81,8 +87,8 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     {
         _isHeaderWritten = true;
         var hasLevel = view.Level > FeatureLevel.Initial;
-        var hasGaps = !view.Gaps.All.IsEmpty;
-        sink.Write([hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel]);
+        var hasGaps = HasLeaseTimes || !view.Gaps.All.IsEmpty;
+        sink.Write([HasLeaseTimes ? FormatWithLeaseTimes : hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel]);
         if (hasLevel) sink.WriteNumber(view.Level);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);

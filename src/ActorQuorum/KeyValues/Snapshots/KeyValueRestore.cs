@@ -11,7 +11,7 @@ namespace ActorQuorum.KeyValues.Snapshots;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = KeyValueCapture.FormatWithGaps;
+    public const byte NewestFormat = KeyValueCapture.FormatWithLeaseTimes;
 
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
@@ -42,7 +42,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
         if (level > supportedLevel)
             throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
-        if (level == FeatureLevel.Initial && format[0] >= KeyValueCapture.FormatWithGaps)
+        if ((level == FeatureLevel.Initial && format[0] >= KeyValueCapture.FormatWithGaps)
+            || (level < FeatureLevel.LeaseTimes && format[0] >= KeyValueCapture.FormatWithLeaseTimes))
             throw source.Damaged($"the state has format {format[0]}, which feature level {level} does not have");
         var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
@@ -77,7 +78,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             throw source.Damaged($"{builder.Live} keys are live, but the header says {head.Live}");
         }
 
-        var leases = _hasLeases ? ReadLeases(source) : LeaseTable.Restored([]);
+        var leases = _hasLeases ? ReadLeases(source, head.Format) : LeaseTable.Restored([]);
         if (_hasLeases)
         {
             _auth = AuthState.ReadFrom(source);
@@ -92,9 +93,9 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
         _revision, _compacted, _auth, _alarms, _level);
 
-    private LeaseTable ReadLeases(ISnapshotSource source)
+    private LeaseTable ReadLeases(ISnapshotSource source, byte format)
     {
-        List<(long, long, IEnumerable<byte[]>)> leases = [];
+        List<(long, long, long, IEnumerable<byte[]>)> leases = [];
         long? previous = null;
         while (source.ReadId() is not 0 and var id)
         {
@@ -103,7 +104,10 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             var ttlSeconds = source.ReadNumber();
             if (ttlSeconds is < LeaseTable.MinTtlSeconds or > LeaseTable.MaxTtlSeconds)
                 throw source.Damaged($"a lease has a time to live of {ttlSeconds} seconds");
-            leases.Add((id, ttlSeconds, _keysByLease.Remove(id, out var keys) ? keys : []));
+            var remaining = format >= KeyValueCapture.FormatWithLeaseTimes ? source.ReadNumber() : 0;
+            if (remaining > ttlSeconds * TimeSpan.MillisecondsPerSecond)
+                throw source.Damaged($"a lease of {ttlSeconds} seconds has {remaining} ms left");
+            leases.Add((id, ttlSeconds, remaining, _keysByLease.Remove(id, out var keys) ? keys : []));
         }
 
         return _keysByLease.Count == 0 ? LeaseTable.Restored(leases) : throw source.Damaged("a key has a lease that does not exist");
