@@ -22,6 +22,7 @@ public sealed class SimulationRun
     private const int LeaseHolders = 5;
     private const int LockClients = 4;
     private const int ClientDoublings = 4;
+    private const int SeedsPerBitFlips = 3;
     private const long MinSegmentBytes = 16 << 10;
     private const int SegmentDoublings = 8;
     private const long TinySegmentBytes = 1 << 10;
@@ -93,11 +94,15 @@ public sealed class SimulationRun
     public LinearizabilityResult? Linearizability { get; private set; }
 
     /// <summary>
-    /// Excludes bit flips from runs with membership changes or solo nodes. A damaged leader could pass its state to new members,
+    /// Never combines bit flips with membership changes or solo nodes. A damaged leader could pass its state to new members,
     /// which would then outvote the intact members. A solo node has no peers to compare its state with.
+    /// An old copy is excluded with membership changes, because a member that is added again is trusted with whatever directory it has.
     /// </summary>
     private ImmutableArray<FaultKind> AllowedFaults =>
-        _options.Changes || _options.Faults.Contains(FaultKind.Solo) ? _options.Faults.Remove(FaultKind.FlipBit) : _options.Faults;
+        _options.Changes ? _options.Faults.Remove(FaultKind.FlipBit).Remove(FaultKind.OldCopy)
+        : !_options.Faults.Contains(FaultKind.FlipBit) || !_options.Faults.Any(LeavesCluster) ? _options.Faults
+        : new SplitMix64(_options.Seed ^ 0xF11B_B175).Below(SeedsPerBitFlips) == 0 ? _options.Faults.RemoveAll(LeavesCluster)
+        : _options.Faults.Remove(FaultKind.FlipBit);
 
     /// <summary>Runs the whole simulation.</summary>
     /// <param name="cancellationToken">Cancels the linearizability check. Only a recorder can cancel the earlier phases.</param>
@@ -129,6 +134,8 @@ public sealed class SimulationRun
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
     }
+
+    private static bool LeavesCluster(FaultKind fault) => fault is FaultKind.Solo or FaultKind.Restore;
 
     /// <summary>
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
@@ -257,6 +264,7 @@ public sealed class SimulationRun
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", SettleSeconds);
+            Cluster.RunUntil(() => !Cluster.Members.Any(Cluster.IsOutdated), "every outdated directory is replaced", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => node.CanVote), "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);

@@ -11,6 +11,9 @@ internal sealed partial class RaftCore
     private long _acknowledgeTerm;
     private long _session;
 
+    /// <summary>The last index at which this follower knows that its log matches the current leader's.</summary>
+    public long VerifiedIndex => _verifiedIndex;
+
     /// <summary>Sends each follower one AppendEntries per turn, or more if the follower is behind and its window has room.</summary>
     private void SendAppends()
     {

@@ -31,14 +31,14 @@ public sealed partial class SimulatedCluster
         Coverage.FlippedBits++;
     }
 
-    /// <summary>Restarts a node with an empty disk after it has detected corrupted state, as <see cref="QuorumNode"/> does.</summary>
+    /// <summary>Restarts a node with an empty disk after it has found its data unusable, as <see cref="QuorumNode"/> does.</summary>
     private void Repair(SimulatedNode node)
     {
         var actors = node.Actors;
         _simulation.After(TimeSpan.Zero, () =>
         {
             if (node.Actors != actors) return;
-            if (!HasDamage)
+            if (!HasDamage && node.Machine.KnownIncarnation == 0)
                 throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} discarded an undamaged state");
             Crash(node, CrashMode.ProcessOnly);
             FillDisk(node, long.MaxValue);

@@ -27,10 +27,37 @@ public sealed partial class SimulatedCluster
         var soloNode = node.MakeSolo(_invariants.Committed.Entries);
         _invariants.Recorder?.DiskChanged("solo", node);
         Coverage.Solos++;
-        _soloNodes.Add(soloNode);
-        AddSoloInvariants(soloNode, new(recordedLog, snapshot, clusters, soloNode.Invariants.Committed));
+        soloNode.Invariants.Add(new SoloKeepsDurableEntries(recordedLog, snapshot, clusters, soloNode.Invariants.Committed));
+        AddSoloNode(soloNode);
         return soloNode;
     }
+
+    /// <summary>Like <see cref="MakeSolo"/>, but the new cluster starts from a backup, as with <c>snapshot restore</c>.</summary>
+    internal SimulatedNode RestoreBackup(SimulatedNode node, byte[] backup)
+    {
+        RequireStopped(node);
+        TraceFault($"restore a backup on {node.Name}");
+        var soloNode = node.RestoreBackup(backup, _invariants.Committed.Entries);
+        _invariants.Recorder?.DiskChanged("solo", node);
+        Coverage.Solos++;
+        Coverage.Restores++;
+        AddSoloNode(soloNode);
+        return soloNode;
+    }
+
+    /// <summary>Replaces the data directory of a stopped node with an older copy.</summary>
+    internal void RestoreCopy(SimulatedNode node, DirectoryCopy copy)
+    {
+        RequireStopped(node);
+        TraceFault($"an old copy replaces the directory of {node.Name}");
+        _invariants.Recorder?.FaultInjected("old-copy", node);
+        Coverage.OldCopies++;
+        node.RestoreCopy(copy);
+    }
+
+    /// <summary>Whether a node runs on a data directory that lacks acknowledged entries, or that the cluster does not accept.</summary>
+    internal bool IsOutdated(SimulatedNode node) => node.HasForgottenEntries
+        || _nodes.Exists(other => other.IsRunning && other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
 
     /// <summary>
     /// Clears a stopped node's log, term and vote and gives its data directory a new identity, as the <c>reset</c> command does.
@@ -48,17 +75,16 @@ public sealed partial class SimulatedCluster
         return member;
     }
 
-    /// <summary>
-    /// Adds the invariants of a solo node: it must keep its old entries, and its new entries must not reach another cluster.
-    /// </summary>
-    private void AddSoloInvariants(SimulatedNode soloNode, SoloKeepsDurableEntries keepsDurableEntries)
+    /// <summary>Adds a solo node. Its numbers must exceed the old cluster's, and its new entries must not reach another cluster.</summary>
+    private void AddSoloNode(SimulatedNode soloNode)
     {
+        _soloNodes.Add(soloNode);
         var invariants = soloNode.Invariants;
 
         // Two nodes that go solo at the same time can write equal founding entries.
         var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.FoundingEntries);
         _decisions.Add(decisions);
-        invariants.Add(keepsDurableEntries);
+        invariants.Add(new NumbersNeverGoBack(this));
         invariants.Add(new ClustersStaySeparate(_decisions, decisions));
     }
 

@@ -13,7 +13,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     private const int IdStep = 1000;
     private const int MinTtlSeconds = 2;
-    private const int TtlChoices = 4;
+    private const int TtlChoices = 6;
     private long _id = number;
     private string _key = "";
     private long _ttlSeconds;

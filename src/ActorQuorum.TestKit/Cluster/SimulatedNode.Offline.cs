@@ -1,15 +1,24 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.KeyValues;
+using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Applies the <c>reset</c> and <c>solo</c> commands to the disk of a stopped node.</content>
+/// <content>What an operator does to the disk of a stopped node.</content>
 public sealed partial class SimulatedNode
 {
-    private static readonly DateTimeOffset s_wallClockStart = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private int _era;
+
+    /// <summary>The last durable index before an older copy replaced the data directory; otherwise zero.</summary>
+    private long _forgottenIndex;
+
+    /// <summary>Whether the data directory came from a copy.</summary>
+    internal bool IsOnOldCopy { get; private set; }
+
+    /// <summary>Whether the node lacks entries that it has stored in an earlier state of its data directory.</summary>
+    internal bool HasForgottenEntries => DurableIndex < _forgottenIndex;
 
     /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
     internal ulong ClusterId => _storage?.ClusterId ?? 0;
@@ -24,15 +33,38 @@ public sealed partial class SimulatedNode
     internal void ResetDisk()
     {
         _invariants.Wiped(this);
-        using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(NewIncarnation);
+        using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(Machine.NewIncarnation);
         RecordedLog = null;
-        _era++;
+        (_era, _forgottenIndex, IsOnOldCopy) = (_era + 1, 0, false);
+    }
+
+    internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State);
+
+    internal void RestoreCopy(DirectoryCopy copy)
+    {
+        var lastIndex = DurableIndex;
+        WipeDisk();
+        Disk = SimulatedDisk.Restore(_simulation.Random.Next(), copy.Files);
+        (_era, _forgottenIndex, IsOnOldCopy) = (copy.Era, lastIndex, true);
+    }
+
+    /// <summary>Restores a backup on a new disk, and returns the node of the new cluster. This node is left with an empty disk.</summary>
+    /// <param name="backup">The bytes of the backup.</param>
+    /// <param name="committed">All entries that the old cluster has committed.</param>
+    internal SimulatedNode RestoreBackup(byte[] backup, IReadOnlyList<(Entry Entry, long InTerm)> committed)
+    {
+        const string path = "backups/cluster.snap";
+        var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
+        var (head, _) = OfflineNodeStore.Restore(
+            disk, disk.OpenRead(path), path, _options, Machine.NewIncarnation, _simulation.Random.Next, Machine.Clock.GetUtcNow());
+        return Leave(disk, era: 1, [.. committed.Take((int)head.Index)]);
     }
 
     /// <summary>Returns a solo node's disk, which has been reset, to its counterpart in the original cluster.</summary>
     internal SimulatedNode Rejoin()
     {
         var original = OriginalNode ?? throw new InvalidOperationException($"{Name} has not left its cluster");
+        original.Machine.RecordIncarnation(Machine.HighestIncarnation);
         (original.Disk, original._era, original.SoloNode, original.IsOutOfService) = (Disk, _era, null, false);
         return original;
     }
@@ -45,19 +77,24 @@ public sealed partial class SimulatedNode
     {
         var storedEntries = ReadStoredEntries(out var baseIndex, out var term);
         using (var offlineStore = OfflineNodeStore.Open(Disk, _options))
-            offlineStore.MakeSolo(offlineStore.Read(), NewIncarnation, _simulation.Random.Next, s_wallClockStart + _simulation.Now);
-        List<SimulatedNode> soloCluster = [];
+            offlineStore.MakeSolo(offlineStore.Read(), Machine.NewIncarnation, _simulation.Random.Next, Machine.Clock.GetUtcNow());
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
-        var invariants = new InvariantSet(
-            _simulation, soloCluster, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
+        return Leave(Disk, _era + 1, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
+    }
+
+    private SimulatedNode Leave(SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history)
+    {
+        List<SimulatedNode> soloCluster = [];
+        var invariants = new InvariantSet(_simulation, soloCluster, history);
         var soloNode = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
         {
             OriginalNode = this,
             Builder = Builder,
-            Disk = Disk,
-            _era = _era + 1,
+            Disk = disk,
+            _era = era,
         };
+        if (Machine.HasChangedWallClock) soloNode.Machine.WallClockError = Machine.WallClockError;
         soloCluster.Add(soloNode);
         WipeDisk();
         (SoloNode, IsOutOfService) = (soloNode, true);
@@ -67,7 +104,7 @@ public sealed partial class SimulatedNode
     private IReadOnlyList<Entry> ReadStoredEntries(out long baseIndex, out long term)
     {
         using var storage = NodeStorage.Open(
-            Disk, _options, Identity, NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
+            Disk, _options, Identity, Machine.NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
         storage.Log.Dispose();
         (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);
         return storage.Durable.Entries;

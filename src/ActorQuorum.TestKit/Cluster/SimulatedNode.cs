@@ -5,7 +5,6 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
-using ActorQuorum.Remoting;
 using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
@@ -29,7 +28,6 @@ public sealed partial class SimulatedNode
     private NodeOptions _options;
     private readonly ILogger _logger;
     private readonly InvariantSet _invariants;
-    private NodeClock _clock;
     private SimulatedProcess? _process;
     private NodeStorage? _storage;
     private KeyValueStore? _store;
@@ -43,7 +41,7 @@ public sealed partial class SimulatedNode
         _options = options;
         _invariants = invariants;
         _logger = logger;
-        _clock = new(simulation);
+        Machine = new(simulation);
         Identity = ClusterIdentity.Create(options);
         Disk = new(simulation.Random.Next());
     }
@@ -109,13 +107,13 @@ public sealed partial class SimulatedNode
     /// <summary>The drift of the node's clock in parts per million; negative if the clock is slow.</summary>
     public long ClockDriftPerMillion
     {
-        get => _clock.DriftPerMillion;
-        set => _clock.DriftPerMillion = value;
+        get => Machine.Clock.DriftPerMillion;
+        set => Machine.Clock.DriftPerMillion = value;
     }
 
     internal IEnumerable<ActiveAlarm> Alarms => Store.Alarms.Raised;
 
-    private KeyValueView View => (KeyValueView)Store.View;
+    internal KeyValueView View => (KeyValueView)Store.View;
 
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
@@ -138,6 +136,8 @@ public sealed partial class SimulatedNode
     internal bool IsOutOfService { get; set; }
 
     internal int Number { get; }
+
+    internal SimulatedMachine Machine { get; }
 
     /// <summary>The unique id of the node's data directory; zero before the first start.</summary>
     internal ulong Incarnation => _storage?.Incarnation ?? 0;
@@ -197,9 +197,7 @@ public sealed partial class SimulatedNode
 
     private void StartProcess()
     {
-        var drift = _clock.DriftPerMillion;
-        _clock = new(_simulation) { DriftPerMillion = drift };
-        var process = new SimulatedProcess(_simulation, Number, _clock, () => MaxTurnDelay);
+        var process = new SimulatedProcess(_simulation, Number, Machine.RestartClock(), () => MaxTurnDelay);
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
         {
             QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
@@ -207,7 +205,7 @@ public sealed partial class SimulatedNode
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Identity = NodeIdentity.Find(Disk, _options);
-        var storage = NodeStorage.Open(Disk, _options, Identity, NewIncarnation, store);
+        var storage = NodeStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, () => _simulation.Now);
         var peers = new SimulatedPeers(
@@ -218,11 +216,13 @@ public sealed partial class SimulatedNode
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
+        var setup = new SimulatedSetup(this, _options, storage, store);
         Actors = NodeActors.Start(
-            process.CreateEnvironment(_options.Limits.TurnMessages, () => DiskLatency), CreateSetup(storage, log, store, peers));
+            process.CreateEnvironment(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)),
+            setup.ForActors(peers, _simulation.Random.Next(), _logger));
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
-        _network.Connect(new(Number, CreatePeerOptions(storage, store), Actors, peers.IsPeer, process, _invariants));
+        _network.Connect(new(Number, setup.ForPeers(_simulation.Random.Next()), Actors, peers.IsPeer, process, _invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>
@@ -256,7 +256,7 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         Disk = new(_simulation.Random.Next());
         RecordedLog = null;
-        _era = 0;
+        (_era, _forgottenIndex, IsOnOldCopy) = (0, 0, false);
     }
 
     /// <summary>
@@ -277,45 +277,4 @@ public sealed partial class SimulatedNode
     internal string? Read(string key) => DamagedValue.Read(Store, key);
 
     internal void Pause(TimeSpan duration) => _process?.Pause(duration);
-
-    private NodeSetup CreateSetup(NodeStorage storage, RecordedLog log, KeyValueStore store, SimulatedPeers peers) => new()
-    {
-        ClusterId = storage.ClusterId,
-        Self = Identity.Self,
-        Members = Identity.Members,
-        IsJoining = Identity.IsJoining,
-        IsReset = storage.IsReset,
-        Incarnation = storage.Incarnation,
-        Seed = _simulation.Random.Next(),
-        Durable = storage.Durable,
-        Log = log,
-        Snapshots = storage.Snapshots,
-        Snapshot = _options.Snapshot,
-        Compaction = _options.Compaction,
-        CheckInterval = _options.Log.CheckInterval,
-        Repair = () => RepairRequested?.Invoke(this),
-        ReplaceDirectory = _ => throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{Name} gives up an intact data directory"),
-        ReserveBytes = _options.Log.ReserveBytes,
-        MeasureDisk = () => DiskGauge.Classify(Disk.GetFreeBytes(_options.DataDirectory), _options.Log.ReserveBytes),
-        QuotaBytes = store.QuotaBytes,
-        Machine = store,
-        Peers = peers,
-        Election = _options.Election,
-        Limits = _options.Limits,
-        Logger = _logger,
-    };
-
-    private PeerOptions CreatePeerOptions(NodeStorage storage, KeyValueStore store) => new()
-    {
-        ClusterId = storage.ClusterId,
-        Self = Id,
-        Incarnation = storage.Incarnation,
-        Process = _simulation.Random.Next() | 1,
-        Contact = new(Name, Name, 1, 0),
-        SupportedLevel = store.Commands.SupportedLevel,
-        ClusterLevel = () => store.Level,
-    };
-
-    /// <summary>Returns a new data directory id. As in production, later ids are higher.</summary>
-    private ulong NewIncarnation() => ((ulong)_simulation.Now.Ticks << 10) | (_simulation.Random.Next() & 1023) | 1;
 }

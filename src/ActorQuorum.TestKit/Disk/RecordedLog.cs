@@ -18,6 +18,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
 
     public long LastIndex => _base.Index + _terms.Count;
 
+    public long LastTerm => _terms.Count > 0 ? _terms[^1] : _base.Term;
+
     /// <summary>The index of the last entry that was replaced by a snapshot.</summary>
     public long BaseIndex => _base.Index;
 

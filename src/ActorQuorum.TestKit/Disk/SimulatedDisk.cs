@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
 /// An in-memory disk that can lose unflushed data, tear writes, fill up, fail and become corrupted. The seed determines what
-/// survives a crash. As on Windows, a file can be open for writing only once at a time. This class is not thread-safe.
+/// survives a crash. It enforces the rules of <see cref="FileSharing"/>. This class is not thread-safe.
 /// </summary>
 internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxValue) : IFileSystem
 {
@@ -15,7 +15,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private readonly SortedSet<string> _directories = new(StringComparer.Ordinal);
     private readonly List<NameChange> _unsyncedNames = [];
     private readonly HashSet<string> _locks = [];
-    private readonly HashSet<DiskContent> _openForWriting = [];
+    private readonly FileSharing _sharing = new();
     private SortedDictionary<string, DiskContent> _names = new(StringComparer.Ordinal);
     private SortedDictionary<string, DiskContent> _durableNames = new(StringComparer.Ordinal);
     private int _boots;
@@ -53,7 +53,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         _boots++;
         _locks.Clear();
-        _openForWriting.Clear();
+        _sharing.Clear();
         CancelFaults();
         if (mode == CrashMode.ProcessOnly)
         {
@@ -117,14 +117,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
                 throw new FileNotFoundException($"There is no file {path}.", path);
             if (!_directories.Contains(Path.GetDirectoryName(path)!))
                 throw new DirectoryNotFoundException($"There is no directory for {path}.");
+            _sharing.RequireUnused(path, "created");
             Step("create " + path);
             content = new DiskContent();
             Change(new NameChange(null, path, content));
         }
 
-        return _openForWriting.Add(content)
-            ? new OpenFile(this, path, content, canWrite: true)
-            : throw new IOException($"{path} is already open for writing.");
+        return new OpenFile(this, path, content, canWrite: true);
     }
 
     public IFile OpenRead(string path) => _names.TryGetValue(path, out DiskContent? content)
@@ -138,6 +137,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         Step($"rename {from} to {to}");
         if (!_names.TryGetValue(from, out DiskContent? content))
             throw new FileNotFoundException($"There is no file {from}.", from);
+        _sharing.Rename(from, to);
         Change(new NameChange(from, to, content));
     }
 
@@ -205,6 +205,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private sealed class OpenFile(SimulatedDisk disk, string path, DiskContent content, bool canWrite) : IFile
     {
         private readonly int _boot = disk._boots;
+        private readonly FileSharing.Handle _handle = disk._sharing.Open(path, canWrite);
         private bool _isClosed;
 
         public long Length => content.Length;
@@ -259,8 +260,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public void Dispose()
         {
-            if (canWrite && !_isClosed && _boot == disk._boots)
-                disk._openForWriting.Remove(content);
+            disk._sharing.Close(_handle);
             _isClosed = true;
         }
 

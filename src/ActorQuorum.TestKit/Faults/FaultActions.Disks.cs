@@ -11,6 +11,14 @@ internal sealed partial class FaultActions
     private static readonly TimeSpan IsolationTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WipePause = TimeSpan.FromSeconds(3);
 
+    public void HangDisk(SimulatedNode node, TimeSpan duration, bool isOnlyLog)
+    {
+        cluster.TraceFault($"the disk of {node.Name} hangs for {duration.TotalMilliseconds:F0} ms");
+        cluster.Invariants.Recorder?.FaultInjected("hung-disk", node);
+        RecordDelay(node, duration);
+        node.Machine.HangDisk(duration, isOnlyLog);
+    }
+
     private void SlowDown(SimulatedNode node, TimeSpan duration)
     {
         node.DiskLatency = DiskLatency.Slow;
@@ -131,6 +139,6 @@ internal sealed partial class FaultActions
         if (node.Identity is { IsJoining: false, Members.Count: 1 }) cluster.PrepareToJoin(node);
     }
 
-    private bool MayLoseDisk(SimulatedNode node) =>
+    public bool MayLoseDisk(SimulatedNode node) =>
         cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.MayLoseDisk;
 }

@@ -23,7 +23,12 @@ internal sealed partial class FaultActions
     {
         if (!MayLoseDisk(node) || !node.IsDurable || node.DurableIndex == 0) return;
         StopForMaintenance(node);
-        var soloRun = new SoloRun(cluster, random, after, cluster.MakeSolo(node));
+        RunSolo(cluster.MakeSolo(node), duration);
+    }
+
+    public void RunSolo(SimulatedNode soloNode, TimeSpan duration)
+    {
+        var soloRun = new SoloRun(cluster, random, after, soloNode);
         _soloRuns.Add(soloRun);
         soloRun.Begin();
         after(duration * 2, () =>
@@ -41,7 +46,7 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>Stops the node and frees disk space, so that its data directory can be modified.</summary>
-    private void StopForMaintenance(SimulatedNode node)
+    public void StopForMaintenance(SimulatedNode node)
     {
         _down.Add(node.Number);
         cluster.Crash(node, (CrashMode)random.Below(CrashModes));

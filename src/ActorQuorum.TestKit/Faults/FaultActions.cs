@@ -16,6 +16,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private const int MaxHandOverMilliseconds = 400;
     private const int MaxKillDelayMilliseconds = 300;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxWallClockError = TimeSpan.FromDays(60 * 365);
     private readonly SortedSet<int> _down = [];
 
     /// <summary>For each node number, the time until which a fault may delay that node's background work.</summary>
@@ -27,8 +28,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     public void Begin(FaultKind fault, SimulatedNode node, TimeSpan duration)
     {
         cluster.Coverage.Faults++;
-        if (fault is FaultKind.Pause or FaultKind.SlowDisk or FaultKind.FullDisk or FaultKind.Starvation)
-            _delayedUntil[node.Number] = new[] { cluster.Now + duration, _delayedUntil.GetValueOrDefault(node.Number) }.Max();
+        if (fault is FaultKind.Pause or FaultKind.SlowDisk or FaultKind.FullDisk or FaultKind.Starvation or FaultKind.StalledActor)
+            RecordDelay(node, duration);
         switch (fault)
         {
             case FaultKind.Crash: Kill(node, CrashMode.ProcessOnly, duration); break;
@@ -60,6 +61,12 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.InterruptedChange: InterruptChanges(duration); break;
             case FaultKind.FlipBit: FlipBit(node); break;
             case FaultKind.CleanStop: StopCleanly(node, duration); break;
+            case FaultKind.OldCopy: new OldCopyFault(cluster, random, after, this, node).Begin(duration); break;
+            case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.Below(2) == 0); break;
+            case FaultKind.WallClock: SetWallClock(node); break;
+            case FaultKind.Restore: new RestoreFault(cluster, random, after, this).Begin(node, duration); break;
+            case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
+            case FaultKind.StalledActor: new StalledActorFault(cluster, random, after).Begin(node, duration); break;
             default: throw new ArgumentOutOfRangeException(nameof(fault), fault, "no such fault");
         }
     }
@@ -136,7 +143,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         });
     }
 
-    private void StartNode(SimulatedNode node)
+    public void StartNode(SimulatedNode node)
     {
         try
         {
@@ -172,7 +179,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// <summary>
     /// Starts a network fault. When its duration has elapsed, the whole network heals, which also ends overlapping faults.
     /// </summary>
-    private void BeginNetworkFault(Action begin, TimeSpan duration)
+    public void BeginNetworkFault(Action begin, TimeSpan duration)
     {
         begin();
         after(duration, () =>
@@ -180,6 +187,18 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             cluster.Heal();
             cluster.Coverage.PartitionsHealed++;
         });
+    }
+
+    private void RecordDelay(SimulatedNode node, TimeSpan duration) =>
+        _delayedUntil[node.Number] = new[] { cluster.Now + duration, _delayedUntil.GetValueOrDefault(node.Number) }.Max();
+
+    /// <summary>Sets a clock that stays wrong to the end of the run, because progress must not depend on it.</summary>
+    private void SetWallClock(SimulatedNode node)
+    {
+        var error = random.Below(2) == 0 ? TimeSpan.FromHours(1) : random.Between(TimeSpan.Zero, MaxWallClockError);
+        node.Machine.WallClockError = random.Below(2) == 0 ? error : -error;
+        cluster.TraceFault($"the wall clock of {node.Name} is wrong by {node.Machine.WallClockError.TotalHours:F0} hours");
+        cluster.Invariants.Recorder?.FaultInjected("wall-clock", node);
     }
 
     private void Starve(SimulatedNode node, TimeSpan duration)

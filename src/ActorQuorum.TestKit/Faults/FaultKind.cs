@@ -87,4 +87,28 @@ public enum FaultKind
     /// changes or solo nodes.
     /// </summary>
     FlipBit,
+
+    /// <summary>
+    /// A node restarts from an older copy of its data directory, or from a directory that has since been replaced. The same restrictions
+    /// apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// </summary>
+    OldCopy,
+
+    /// <summary>A disk completes no write for up to eight seconds.</summary>
+    HungDisk,
+
+    /// <summary>A wall clock is set forward or back, by an hour or by up to 60 years.</summary>
+    WallClock,
+
+    /// <summary>
+    /// Several clients read backups from one node at once. Later, one backup is restored on a member, which then runs as with
+    /// <see cref="Solo"/>.
+    /// </summary>
+    Restore,
+
+    /// <summary>A leader sends its snapshot to a member that may not need it, or whose disk has not acknowledged its last writes.</summary>
+    StraySnapshot,
+
+    /// <summary>One actor of a node does not run while the others do. If the node leads, it loses and regains its leadership.</summary>
+    StalledActor,
 }

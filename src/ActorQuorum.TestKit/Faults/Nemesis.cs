@@ -69,7 +69,8 @@ public sealed partial class Nemesis
         After(_random.Between(Round / 2, MaxPause), StartFault);
     }
 
-    private static bool LosesDisk(FaultKind fault) => fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo;
+    private static bool LosesDisk(FaultKind fault) =>
+        fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore;
 
     private FaultKind RandomFault()
     {

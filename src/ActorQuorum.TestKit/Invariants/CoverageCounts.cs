@@ -84,6 +84,24 @@ public record CoverageCounts
     /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
     internal long UpgradesNeeded { get; set; }
 
+    /// <summary>The number of restarts from an older copy of a data directory.</summary>
+    internal long OldCopies { get; set; }
+
+    /// <summary>The number of times that a node waited for its disk long enough to report it.</summary>
+    internal long HungDisks { get; set; }
+
+    /// <summary>The number of backups that were restored.</summary>
+    internal long Restores { get; set; }
+
+    /// <summary>The number of snapshots that arrived although the follower did not need them.</summary>
+    internal long UnneededSnapshots { get; set; }
+
+    /// <summary>The number of times that a disk acknowledged entries after they had been replaced.</summary>
+    internal long LateAcknowledgements { get; set; }
+
+    /// <summary>The number of expiries and remaining times that reached the core in a later term of the same leader.</summary>
+    internal long StaleLeaseDecisions { get; set; }
+
     /// <summary>Client operations that got an answer.</summary>
     public long Answered { get; set; }
 
@@ -145,6 +163,12 @@ public record CoverageCounts
         Installations += other.Installations;
         TooOld += other.TooOld;
         UpgradesNeeded += other.UpgradesNeeded;
+        OldCopies += other.OldCopies;
+        HungDisks += other.HungDisks;
+        Restores += other.Restores;
+        UnneededSnapshots += other.UnneededSnapshots;
+        LateAcknowledgements += other.LateAcknowledgements;
+        StaleLeaseDecisions += other.StaleLeaseDecisions;
         Answered += other.Answered;
         AnsweredByNewcomers += other.AnsweredByNewcomers;
         Unknown += other.Unknown;

@@ -22,8 +22,7 @@ internal sealed class InvariantSet
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
-    private readonly List<ClusterInvariant> _perStep =
-        [new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten()];
+    private readonly List<ClusterInvariant> _perStep;
     private readonly SortedDictionary<int, CoreView> _lastViews = [];
 
     /// <summary>
@@ -35,6 +34,12 @@ internal sealed class InvariantSet
     {
         _simulation = simulation;
         Committed = new(nodes, history ?? []);
+        _perStep =
+        [
+            new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
+            new OneVotePerMember(), new DurableIndexIsOnDisk(Coverage), new HungDiskIsReported(Coverage), new FollowerTrustsOnlyItsLeader(),
+            new OnlyNeededSnapshotsAreInstalled(Coverage), new LeaseDecisionsStayInTheirTerm(Coverage),
+        ];
         _all =
         [
             new ElectionSafety(), new ElectedByMajority(Coverage), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),

@@ -1,6 +1,7 @@
 using ActorQuorum.Features;
 using ActorQuorum.Processors;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Invariants;
 
@@ -9,7 +10,7 @@ internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
-        if (node.Failure is { } failure and not (IOException or MissingProcessorException or ReleaseTooOldException))
-            Require(false, $"{node.Name} stopped itself: {failure}");
+        if (node.Failure is SharingViolationException or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
+            Require(false, $"{node.Name} stopped itself: {node.Failure}");
     }
 }

@@ -20,6 +20,9 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
         }
     }
 
+    /// <summary>The error of the time of day. It does not affect timestamps or timers.</summary>
+    public TimeSpan WallClockError { get; set; }
+
     /// <summary>The process on this machine. The clock's timers stop when that process exits.</summary>
     internal SimulatedProcess? Process { get; set; }
 
@@ -29,7 +32,7 @@ internal sealed class NodeClock(Simulation simulation) : TimeProvider
 
     public override long GetTimestamp() => Local.Ticks;
 
-    public override DateTimeOffset GetUtcNow() => Epoch + Local;
+    public override DateTimeOffset GetUtcNow() => Epoch + Local + WallClockError;
 
     public TimeSpan ToVirtual(TimeSpan local) => Scale(local, Million, Million + _drift);
 

@@ -1,5 +1,6 @@
 using System.Runtime.Loader;
 using ActorQuorum.Actors.Startup;
+using ActorQuorum.TestKit.Actors;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -39,6 +40,7 @@ internal sealed class SimulatedProcess
     private readonly long _node;
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
+    private (ActorPath? Actor, TimeSpan Until) _stall;
 
     /// <summary>Starts a process with an empty actor system.</summary>
     public SimulatedProcess(
@@ -88,8 +90,8 @@ internal sealed class SimulatedProcess
     private static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
-    public ActorEnvironment CreateEnvironment(int turnLimit, Func<DiskLatency> latency) =>
-        new(System, Clock, Lifetime, _ => new SimulatedDiskThread(this, latency))
+    public ActorEnvironment CreateEnvironment(int turnLimit, Func<string, DiskLatency> latency) =>
+        new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
         {
             LimitTurn = waiting =>
             {
@@ -107,6 +109,9 @@ internal sealed class SimulatedProcess
 
     /// <summary>Suspends the process. Messages and timers are deferred until it resumes.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = _simulation.Now + duration;
+
+    /// <summary>Suspends one actor. The other actors keep running.</summary>
+    public void Stall(ActorPath actor, TimeSpan duration) => _stall = (actor, _simulation.Now + duration);
 
     public long RandomBelow(long bound) => _simulation.Random.Below(bound);
 
@@ -145,9 +150,10 @@ internal sealed class SimulatedProcess
     internal void RunMailbox(IRunnable mailbox)
     {
         if (IsStopped) return;
-        if (_simulation.Now < _pausedUntil)
+        var until = _simulation.Now < _stall.Until && AkkaInternals.FindPath(mailbox) == _stall.Actor ? _stall.Until : _pausedUntil;
+        if (_simulation.Now < until)
         {
-            _simulation.After(_pausedUntil - _simulation.Now, () => RunMailbox(mailbox));
+            _simulation.After(until - _simulation.Now, () => RunMailbox(mailbox));
             return;
         }
 

@@ -141,7 +141,7 @@ internal sealed class SimulatedVoter
     /// </summary>
     private ActorEnvironment CreateEnvironment(SimulatedProcess process)
     {
-        var environment = process.CreateEnvironment(TurnMessages, () => DiskLatency);
+        var environment = process.CreateEnvironment(TurnMessages, _ => DiskLatency);
         return environment with
         {
             LimitTurn = waiting =>

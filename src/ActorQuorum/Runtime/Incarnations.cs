@@ -6,7 +6,9 @@ namespace ActorQuorum.Runtime;
 /// Creates incarnations: ids that distinguish a member's new data directory from a lost one. Each must be higher than the member's
 /// earlier ids. The clock usually ensures that. If it does not, the leader reports the id to exceed.
 /// </summary>
-internal sealed class Incarnations(TimeProvider time)
+/// <param name="time">The wall clock.</param>
+/// <param name="randomBelow">Returns a random number below its argument. Only the simulator replaces it.</param>
+internal sealed class Incarnations(TimeProvider time, Func<int, int>? randomBelow = null)
 {
     private const int RandomBits = 22;
 
@@ -19,6 +21,6 @@ internal sealed class Incarnations(TimeProvider time)
     {
         var now = (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds());
         var milliseconds = Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1);
-        return (milliseconds << RandomBits) | (uint)RandomNumberGenerator.GetInt32(1 << RandomBits);
+        return (milliseconds << RandomBits) | (uint)(randomBelow ?? RandomNumberGenerator.GetInt32)(1 << RandomBits);
     }
 }

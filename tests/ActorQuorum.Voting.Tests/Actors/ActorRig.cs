@@ -15,7 +15,7 @@ internal sealed class ActorRig
     public ActorRig()
     {
         _process = new(_simulation, 1, new(_simulation));
-        Environment = _process.CreateEnvironment(turnLimit: 100, () => DiskLatency.Fast);
+        Environment = _process.CreateEnvironment(turnLimit: 100, _ => DiskLatency.Fast);
         Context = new(Environment, () => DiskSpace.Enough)
         {
             Node = Record("recorded-node"),

@@ -5,7 +5,8 @@ namespace ActorQuorum.TestKit.Invariants.Disk;
 
 /// <summary>
 /// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation
-/// (data directory id), so the cluster knows to disregard the node's earlier votes and acknowledgements.
+/// (data directory id), so the cluster knows to disregard the node's earlier votes and acknowledgements. Only a wrong clock can make the
+/// incarnation lower.
 /// </summary>
 internal sealed class LostDiskStartsEmpty : ClusterInvariant
 {
@@ -15,9 +16,9 @@ internal sealed class LostDiskStartsEmpty : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        if (!_lostIncarnations.Remove(node.Number, out var before)) return;
+        if (!_lostIncarnations.Remove(node.Number, out var before) || node.IsOnOldCopy) return;
         Require(
-            node.Incarnation > before,
+            node.Incarnation > before || (node.Incarnation < before && node.Machine.HasChangedWallClock),
             $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
         var (state, last) = (recovered.State, Math.Max(recovered.Snapshot.Index, recovered.Base.Index + recovered.Entries.Count));
         Require(

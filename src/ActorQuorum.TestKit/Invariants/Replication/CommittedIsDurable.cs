@@ -43,13 +43,13 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
 
     public override void Wiped(SimulatedNode node)
     {
-        if (node.RecordedLog is { } disk) _lostDisks[node.Number] = disk;
+        if (node.RecordedLog is { } disk && !node.HasForgottenEntries) _lostDisks[node.Number] = disk;
     }
 
     private bool Holds(SimulatedNode node, Entry entry)
     {
         if (node.RecordedLog?.Contains(entry.Index, entry.Term) == true) return true;
-        var canVote = node.RecordedLog?.State.Proven == true;
+        var canVote = node.RecordedLog?.State.Proven == true && !node.IsOnOldCopy;
         return !canVote && _lostDisks.TryGetValue(node.Number, out var disk) && disk.Contains(entry.Index, entry.Term);
     }
 }

@@ -63,7 +63,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             metadata.Term == term,
             $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed term is {term}");
         var restored = new KeyValueStore();
-        using (var reader = new SnapshotReader(node.Disk.Open(snapshot.Path, create: false), snapshot.Path, withHash: true))
+        using (var reader = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: true))
         {
             var restore = restored.BeginRestore();
             restore.Read(reader);

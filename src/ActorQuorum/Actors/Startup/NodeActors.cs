@@ -47,6 +47,8 @@ internal sealed class NodeActors
 
     public IActorRef Election => _context.Election;
 
+    public IActorRef Storage => _context.Storage;
+
     public IActorRef Snapshots => _context.Snapshots;
 
     /// <summary>The approximate number of unanswered requests.</summary>

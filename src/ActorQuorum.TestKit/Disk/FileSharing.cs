@@ -1,0 +1,44 @@
+namespace ActorQuorum.TestKit.Disk;
+
+/// <summary>
+/// Windows' rules for files that are opened with the product's sharing modes. A file has at most one writer. An open file can be renamed
+/// or deleted, but not replaced, and its name stays taken until the last handle is closed.
+/// </summary>
+internal sealed class FileSharing
+{
+    private readonly List<Handle> _handles = [];
+
+    public Handle Open(string path, bool canWrite)
+    {
+        if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.Path == path))
+            throw new SharingViolationException($"{path} is already open for writing.");
+        _handles.Add(new(path, canWrite));
+        return _handles[^1];
+    }
+
+    public void Close(Handle handle) => _handles.Remove(handle);
+
+    public void Clear() => _handles.Clear();
+
+    public void Rename(string from, string to)
+    {
+        RequireUnused(to, "replaced");
+        foreach (var handle in _handles.Where(handle => handle.Path == from)) handle.Path = to;
+    }
+
+    public void RequireUnused(string path, string change)
+    {
+        if (_handles.Exists(handle => handle.Path == path))
+            throw new SharingViolationException($"{path} cannot be {change}, because a file with that name is still open.");
+    }
+
+    internal sealed class Handle(string path, bool canWrite)
+    {
+        public string Path { get; set; } = path;
+
+        public bool CanWrite => canWrite;
+    }
+}
+
+/// <summary>The product broke a rule of <see cref="FileSharing"/>. Unlike other disk errors, this is always a bug.</summary>
+internal sealed class SharingViolationException(string message) : IOException(message);

@@ -1,0 +1,42 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>Reads several backups from a running node at once, and restores one of them after the cluster has moved on.</summary>
+internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
+{
+    private const int Readers = 3;
+    private bool _hasBackup;
+
+    public void Begin(SimulatedNode source, TimeSpan duration)
+    {
+        if (!source.IsRunning) return;
+        var actors = source.Actors!;
+        for (var reader = 0; reader < Readers; reader++)
+        {
+            var readingTime = random.Between(TimeSpan.Zero, duration / 2);
+            actors.Export(new(export => cluster.Simulation.After(readingTime, () => Read(export)), static (_, _) => { }));
+        }
+
+        void Read(SnapshotExport export)
+        {
+            if (source.Actors != actors || !source.IsRunning) return;
+            using var open = export;
+            if (_hasBackup || export.Aborted.IsCancellationRequested) return;
+            var backup = new byte[export.SizeBytes];
+            export.Read(0, backup);
+            _hasBackup = true;
+            after(duration / 2, () => Restore(backup, duration));
+        }
+    }
+
+    private void Restore(byte[] backup, TimeSpan duration)
+    {
+        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        if (!actions.MayLoseDisk(node) || !node.IsDurable || node.Identity.IsJoining) return;
+        actions.StopForMaintenance(node);
+        actions.RunSolo(cluster.RestoreBackup(node, backup), duration);
+    }
+}

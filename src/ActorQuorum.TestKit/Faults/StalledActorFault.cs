@@ -1,0 +1,26 @@
+using ActorQuorum.Core;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Cluster;
+using Akka.Actor;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>
+/// Keeps one actor from running while its node's core goes on. A leader loses and regains its office meanwhile, so the actor then acts
+/// on what it knew two terms earlier.
+/// </summary>
+internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after)
+{
+    public void Begin(SimulatedNode node, TimeSpan duration)
+    {
+        if (!node.IsRunning) return;
+        var actors = node.Actors!;
+        var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Snapshots, _ => actors.Node };
+        cluster.TraceFault($"the actor {actor.Path.Name} of {node.Name} stalls for {duration.TotalMilliseconds:F0} ms");
+        cluster.Invariants.Recorder?.FaultInjected("stalled-actor", node);
+        node.Machine.Clock.Process!.Stall(actor.Path, duration);
+        if (node.Role != Role.Leader) return;
+        after(duration / 4, () => actors.Election.Tell(HandOver.Instance));
+        after(duration * 3 / 4, () => cluster.Leader?.Actors!.Election.Tell(new HandOver(node.Id)));
+    }
+}

@@ -1,0 +1,51 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Core;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Cluster;
+using Akka.Actor;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>
+/// Makes a leader send a snapshot that its core has not asked for. In production, such a snapshot arrives only if a follower catches up
+/// in another way during the transfer, which is rare. Raft §7 allows it at any time.
+/// </summary>
+internal sealed class StraySnapshotFault(
+    SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
+{
+    private const int UncommittedWrites = 200;
+    private static readonly TimeSpan s_electionTime = TimeSpan.FromMilliseconds(800);
+
+    public void Begin(SimulatedNode node, TimeSpan duration)
+    {
+        if (!node.IsRunning) return;
+        if (node.Role == Role.Leader) Depose(node, duration);
+        else Send(node, isFresh: random.Below(2) == 0);
+    }
+
+    /// <summary>
+    /// Leaves a former leader with many uncommitted entries that its disk acknowledges late. By then, a snapshot or the entries of
+    /// the next leader have replaced them.
+    /// </summary>
+    private void Depose(SimulatedNode leader, TimeSpan duration)
+    {
+        actions.BeginNetworkFault(() => cluster.Isolate(leader), s_electionTime);
+        actions.HangDisk(leader, s_electionTime + duration, isOnlyLog: true);
+        for (var write = 0; write < UncommittedWrites; write++) cluster.Put(leader, "stray", "");
+        after(s_electionTime, () =>
+        {
+            if (random.Below(2) == 0) return;
+            actions.BeginNetworkFault(
+                () => cluster.Network.Drop = message => message.To == leader.Name && message.Kind == nameof(AppendEntries), duration / 2);
+            Send(leader, isFresh: true);
+        });
+    }
+
+    private void Send(SimulatedNode to, bool isFresh)
+    {
+        if (cluster.Leader is not { AppliedIndex: > 0 } leader) return;
+        if (!leader.Core.Followers.Any(follower => follower.Id == to.Id && !follower.IsSnapshotting)) return;
+        cluster.TraceFault($"{leader.Name} sends {to.Name} a snapshot unasked");
+        leader.Actors!.Snapshots.Tell(new SendSnapshot(to.Id, leader.Term, isFresh ? leader.AppliedIndex : 1));
+    }
+}
