@@ -1,3 +1,5 @@
+using ActorQuorum.AkkaHosting.Singletons;
+using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -38,6 +40,17 @@ public sealed class QuorumSetup : Setup
     internal static QuorumSetup FromServices { get; } = new(static system =>
         DependencyResolver.For(system).Resolver.GetService<QuorumNode>()
         ?? throw new InvalidOperationException("There is no quorum node: call services.AddActorQuorum(...) before services.AddAkka(...)."));
+
+    /// <summary>The settings of the leases' locks, except for the time to live.</summary>
+    internal QuorumLockOptions LockOptions { get; init; } = new();
+
+    /// <summary>Replaces the node that hosts the singletons.</summary>
+    internal ISingletonNode? SingletonNode { get; init; }
+
+    internal static QuorumLockOptions GetLockOptions(ActorSystem system) => GetSetup(system).LockOptions;
+
+    internal static ISingletonNode GetSingletonNode(ActorSystem system) =>
+        GetSetup(system).SingletonNode ?? new SingletonNode(GetNode(system));
 
     internal static QuorumStore GetStore(ActorSystem system) => GetSetup(system)._store ?? GetNode(system).Store;
 

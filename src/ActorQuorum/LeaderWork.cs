@@ -1,3 +1,5 @@
+using ActorQuorum.Scheduling;
+
 namespace ActorQuorum;
 
 /// <summary>Runs work once per term while a node is the leader, starting after a delay. Runs never overlap.</summary>
@@ -15,14 +17,14 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         long term = 0;
         try
         {
-            await foreach (var role in roles(ending.Token).ConfigureAwait(false))
+            await foreach (var role in roles(ending.Token).AnyContext())
             {
                 if (role.IsLeader && role.Term == term) continue;
 
                 // Clear run first, so that the finally block does not end it a second time if EndAsync throws.
                 var previous = run;
                 run = null;
-                await EndAsync(previous).ConfigureAwait(false);
+                await EndAsync(previous).AnyContext();
 
                 // Forget the term after losing leadership, because this node's next cluster may reuse the same term number.
                 (run, term) = role.IsLeader ? (new Run(this, role, ending), role.Term) : (null, 0);
@@ -34,14 +36,14 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         }
         finally
         {
-            await EndAsync(run).ConfigureAwait(false);
+            await EndAsync(run).AnyContext();
         }
     }
 
     private static async Task EndAsync(Run? run)
     {
         if (run is null) return;
-        using (run) await run.EndAsync().ConfigureAwait(false);
+        using (run) await run.EndAsync().AnyContext();
     }
 
     private sealed class Run : IDisposable
@@ -50,12 +52,12 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         private readonly Task _task;
 
         public Run(LeaderWork owner, NodeRole role, CancellationTokenSource failed) =>
-            _task = Task.Run(() => WorkAsync(owner, role, failed));
+            _task = Scheduler.Run(() => WorkAsync(owner, role, failed));
 
         public async Task EndAsync()
         {
-            await _leading.CancelAsync().ConfigureAwait(false);
-            await _task.ConfigureAwait(false);
+            await _leading.SignalAsync().AnyContext();
+            await _task.AnyContext();
         }
 
         public void Dispose() => _leading.Dispose();
@@ -64,8 +66,8 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         {
             try
             {
-                await LeaderDelay.WaitAsync(owner._delay(), owner._time, _leading.Token).ConfigureAwait(false);
-                await owner._work(role, _leading.Token).ConfigureAwait(false);
+                await LeaderDelay.WaitAsync(owner._delay(), owner._time, _leading.Token).AnyContext();
+                await owner._work(role, _leading.Token).AnyContext();
             }
             catch (OperationCanceledException) when (_leading.IsCancellationRequested)
             {
@@ -73,7 +75,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
             }
             catch
             {
-                await failed.CancelAsync().ConfigureAwait(false);
+                await failed.SignalAsync().AnyContext();
                 throw;
             }
         }

@@ -137,8 +137,7 @@ public sealed partial class QuorumNode
         return new LeaderWork(work, GetLeaderWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
 
-    /// <summary>How long a partitioned former leader can take to notice that it has lost leadership.</summary>
-    private TimeSpan GetLeaderWorkDelay() => Members.Count > 1 ? _options.Election.Timeout * 2 : TimeSpan.Zero;
+    private TimeSpan GetLeaderWorkDelay() => LeaderDelay.For(Members.Count, _options.Election.Timeout);
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

@@ -9,12 +9,13 @@ namespace ActorQuorum.AkkaHosting.Leases;
 /// Closes permanently when the lease of a cluster singleton or a shard is lost. Akka only reacts to the loss callback, which is late after
 /// a pause. It also queues a singleton's termination message behind all other messages.
 /// </summary>
-internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner) : MessageGate
+internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvider time) : MessageGate
 {
     private const string SingletonManager = "Akka.Cluster.Tools.Singleton.ClusterSingletonManager";
     private const string Shard = "Akka.Cluster.Sharding.Shard";
 
     private readonly bool _isSingleton = owner.Props.Type.FullName == SingletonManager;
+    private readonly long _ticksPerMs = time.TimestampFrequency / 1000;
     private volatile bool _isReleased;
     private long _heldAtMs = -1;
 
@@ -24,8 +25,8 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner) : MessageG
     {
         get
         {
-            // Check the lock only once per clock tick, because all shards would contend for its mutex.
-            var now = Environment.TickCount64;
+            // Check the lock only once per millisecond, because all shards would contend for its mutex.
+            var now = time.GetTimestamp() / _ticksPerMs;
             if (Volatile.Read(ref _heldAtMs) == now) return true;
             if (IsLost) return false;
             Volatile.Write(ref _heldAtMs, now);

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Akka.Coordination;
 using Akka.Event;
@@ -31,6 +31,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     // Two are required, because the term can change before the timers are reset.
     private const int RequiredRenewals = 2;
 
+    private readonly TimeProvider _time = Scheduler.Time;
     private long? _refusedSince;
     private long? _freeSince;
     private QuorumException? _refusal;
@@ -45,15 +46,15 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var acquireTask = AcquireAsync(attempt.Token);
             var refusalTask = IsRefusedAsync(attempt.Token);
-            await Task.WhenAny(acquireTask, refusalTask).ConfigureAwait(false);
-            await attempt.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAny(acquireTask, refusalTask).AnyContext();
+            await attempt.SignalAsync().AnyContext();
             try
             {
-                return await acquireTask.ConfigureAwait(false);
+                return await acquireTask.AnyContext();
             }
             catch (OperationCanceledException)
             {
-                if (cancellationToken.IsCancellationRequested || await refusalTask.ConfigureAwait(false)) return null;
+                if (cancellationToken.IsCancellationRequested || await refusalTask.AnyContext()) return null;
             }
         }
     }
@@ -64,20 +65,20 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         {
             try
             {
-                var acquired = await locks.AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+                var acquired = await locks.AcquireAsync(name, cancellationToken).AnyContext();
                 if (acquired.IsHeld) return acquired;
             }
             catch (QuorumException error) when (error.Error is QuorumError.NoSpace or QuorumError.Refused or QuorumError.NotAMember)
             {
                 if (_refusedSince is null)
                     log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
-                _refusedSince ??= Stopwatch.GetTimestamp();
+                _refusedSince ??= _time.GetTimestamp();
                 _refusal = error;
-                await PauseAsync(s_refusedPause, _refusedSince, timeout, cancellationToken).ConfigureAwait(false);
+                await PauseAsync(s_refusedPause, _refusedSince, timeout, cancellationToken).AnyContext();
             }
             catch (QuorumException)
             {
-                await Task.Delay(s_retryPause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(s_retryPause, _time, cancellationToken).AnyContext();
             }
         }
     }
@@ -88,16 +89,16 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     /// </summary>
     private async Task<bool> IsRefusedAsync(CancellationToken cancellationToken)
     {
-        await Task.Delay(s_firstPause, cancellationToken).ConfigureAwait(false);
-        var previousHolder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
+        await Task.Delay(s_firstPause, _time, cancellationToken).AnyContext();
+        var previousHolder = await FindHolderAsync(cancellationToken).AnyContext();
         var (term, renewals) = (locks.Term, 0);
         while (true)
         {
             // Reads can succeed while writes fail, so the time during which the lock stays free has a limit too.
             // It leaves time for a second attempt, because an unanswered grant is given up only near the end of its time to live.
-            _freeSince = previousHolder is null ? _freeSince ?? Stopwatch.GetTimestamp() : null;
-            await PauseAsync(s_renewalPause, _freeSince, timeout + locks.TimeToLive, cancellationToken).ConfigureAwait(false);
-            var holder = await FindHolderAsync(cancellationToken).ConfigureAwait(false);
+            _freeSince = previousHolder is null ? _freeSince ?? _time.GetTimestamp() : null;
+            await PauseAsync(s_renewalPause, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
+            var holder = await FindHolderAsync(cancellationToken).AnyContext();
             if (holder is null && previousHolder is null) return false;
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
             else if (holder?.Remaining >= previousHolder?.Remaining) renewals++;
@@ -110,8 +111,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     /// <summary>Waits, but throws as soon as the limit has passed since <paramref name="failingSince"/>.</summary>
     private async Task PauseAsync(TimeSpan pause, long? failingSince, TimeSpan limit, CancellationToken cancellationToken)
     {
-        var remaining = failingSince is { } start ? limit - Stopwatch.GetElapsedTime(start) : TimeSpan.MaxValue;
-        if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, cancellationToken).ConfigureAwait(false);
+        var remaining = failingSince is { } start ? limit - _time.GetElapsedTime(start) : TimeSpan.MaxValue;
+        if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, _time, cancellationToken).AnyContext();
         if (remaining > pause) return;
         var message = $"the quorum did not grant the lease {Uri.UnescapeDataString(name)} within {limit.TotalSeconds} s";
         throw _refusal is { } cause ? new LeaseTimeoutException($"{message}: {cause.Message}", cause) : new LeaseTimeoutException(message);
@@ -119,17 +120,17 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
 
     private async Task<LeaseStatus?> FindHolderAsync(CancellationToken cancellationToken)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
+        using var timer = new CancellationTokenSource(timeout, _time);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         while (true)
         {
             try
             {
-                return await locks.FindHolderAsync(name, deadline.Token).ConfigureAwait(false);
+                return await locks.FindHolderAsync(name, deadline.Token).AnyContext();
             }
             catch (QuorumException) when (!deadline.IsCancellationRequested)
             {
-                await Task.Delay(s_retryPause, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(s_retryPause, _time, CancellationToken.None).AnyContext();
             }
             catch (Exception error)
                 when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)

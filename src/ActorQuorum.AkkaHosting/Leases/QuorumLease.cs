@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using ActorQuorum.AkkaHosting.Gates;
 using ActorQuorum.AkkaHosting.Leases;
 using ActorQuorum.AkkaHosting.Membership;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Coordination;
 
@@ -27,6 +27,7 @@ public sealed class QuorumLease : Lease
     private readonly ExtendedActorSystem _system;
     private readonly string _lockName;
     private readonly ResolverDecision? _decision;
+    private readonly TimeProvider _time = Scheduler.Time;
     private readonly SemaphoreSlim _gate = new(1);
     private CancellationTokenSource _release = new();
     private Action<Exception> _onLost = static _ => { };
@@ -47,6 +48,9 @@ public sealed class QuorumLease : Lease
             _decision = new(ClusterMembership.For(system), settings.TimeoutSettings.OperationTimeout);
     }
 
+    /// <summary>The lock that was last acquired, or null after a release.</summary>
+    internal QuorumLock? HeldLock => _heldLock;
+
     /// <inheritdoc/>
     public override Task<bool> Acquire() => Acquire(static _ => { });
 
@@ -59,16 +63,18 @@ public sealed class QuorumLease : Lease
     /// True if this instance holds the lease. False if another owner holds it, or if <see cref="Release"/> was called in the meantime.
     /// </returns>
     /// <exception cref="LeaseException">The quorum did not answer in time, or its store is full. The lease is not held.</exception>
-    public override Task<bool> Acquire(Action<Exception> leaseLostCallback)
+    public override Task<bool> Acquire(Action<Exception> leaseLostCallback) => Acquire(leaseLostCallback, LeaseGate.FindOwner());
+
+    /// <summary>Acquires the lease. The descendants of <paramref name="owner"/> handle messages only while it is held.</summary>
+    internal Task<bool> Acquire(Action<Exception> leaseLostCallback, ActorCell? owner)
     {
         var release = Volatile.Read(ref _release).Token;
-        var owner = LeaseGate.FindOwner();
 
-        // Start waiting for the semaphore before Task.Run, so that Acquire and Release calls run in the order in which they were made.
+        // Start waiting for the semaphore on this thread, so that Acquire and Release calls run in the order in which they were made.
         var gateEntered = _gate.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.
-        return Task.Run(() => AcquireAsync(leaseLostCallback, owner, gateEntered, release));
+        return Scheduler.Run(() => AcquireAsync(leaseLostCallback, owner, gateEntered, release));
     }
 
     /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
@@ -80,7 +86,7 @@ public sealed class QuorumLease : Lease
     {
         var release = Interlocked.Exchange(ref _release, new());
         var gateEntered = _gate.WaitAsync();
-        return Task.Run(() => ReleaseAsync(release, gateEntered));
+        return Scheduler.Run(() => ReleaseAsync(release, gateEntered));
     }
 
     /// <inheritdoc/>
@@ -92,21 +98,21 @@ public sealed class QuorumLease : Lease
 
     private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task gateEntered, CancellationToken release)
     {
-        await gateEntered.ConfigureAwait(false);
+        await gateEntered.AnyContext();
         try
         {
             if (release.IsCancellationRequested) return false;
             var isAcquired = _decision is null
-                ? await AcquireLockAsync(release).ConfigureAwait(false) is not null
-                : await DecideAsync(_decision, release).ConfigureAwait(false);
+                ? await AcquireLockAsync(release).AnyContext() is not null
+                : await DecideAsync(_decision, release).AnyContext();
             if (!isAcquired) return false;
             if (owner is not null)
             {
-                _messageGate = new(_heldLock!, owner);
+                _messageGate = new(_heldLock!, owner, _time);
                 ActorGates.For(_system).Add(_messageGate.Owner.Path, _messageGate);
             }
 
-            (_onLost, _acquiredAt) = (onLost, Stopwatch.GetTimestamp());
+            (_onLost, _acquiredAt) = (onLost, _time.GetTimestamp());
             return true;
         }
         finally
@@ -120,7 +126,7 @@ public sealed class QuorumLease : Lease
         if (_heldLock is { IsHeld: true } current) return current;
         var locks = SystemLocks.GetOrCreate(_system, Settings.TimeoutSettings.HeartbeatTimeout);
         var request = new LeaseRequest(locks, _lockName, Settings.TimeoutSettings.OperationTimeout, _system.Log);
-        var heldLock = await request.RunAsync(release).ConfigureAwait(false);
+        var heldLock = await request.RunAsync(release).AnyContext();
         if (heldLock is null) return null;
         _heldLock = heldLock;
         heldLock.Lost.UnsafeRegister(_ => _ = ReportLossAsync(heldLock), null);
@@ -132,7 +138,7 @@ public sealed class QuorumLease : Lease
         var isAcquired = false;
         try
         {
-            isAcquired = await decision.AcquireAsync(() => AcquireLockAsync(release), release).ConfigureAwait(false);
+            isAcquired = await decision.AcquireAsync(() => AcquireLockAsync(release), release).AnyContext();
         }
         finally
         {
@@ -144,24 +150,24 @@ public sealed class QuorumLease : Lease
             }
         }
 
-        if (!isAcquired) await decision.DelayRefusalAsync(release).ConfigureAwait(false);
+        if (!isAcquired) await decision.DelayRefusalAsync(release).AnyContext();
         return isAcquired;
     }
 
     private async Task ReportLossAsync(QuorumLock lostLock)
     {
-        await _gate.WaitAsync().ConfigureAwait(false);
-        var (isOurs, onLost, pause) = (_heldLock == lostLock, _onLost, s_lossNotificationDelay - Stopwatch.GetElapsedTime(_acquiredAt));
+        await _gate.WaitAsync().AnyContext();
+        var (isOurs, onLost, pause) = (_heldLock == lostLock, _onLost, s_lossNotificationDelay - _time.GetElapsedTime(_acquiredAt));
         _gate.Release();
         if (!isOurs) return;
-        if (pause > TimeSpan.Zero) await Task.Delay(pause).ConfigureAwait(false);
+        if (pause > TimeSpan.Zero) await Task.Delay(pause, _time).AnyContext();
         onLost(new LeaseException($"the lease {Settings.LeaseName} was lost, because the quorum did not renew it in time"));
     }
 
     private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task gateEntered)
     {
-        await release.CancelAsync().ConfigureAwait(false);
-        await gateEntered.ConfigureAwait(false);
+        await release.SignalAsync().AnyContext();
+        await gateEntered.AnyContext();
         try
         {
             if (_messageGate is { } messageGate)
@@ -173,8 +179,8 @@ public sealed class QuorumLease : Lease
             var heldLock = _heldLock;
             (_heldLock, _messageGate) = (null, null);
             if (heldLock is null) return true;
-            using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
-            await heldLock.ReleaseAsync(timeout.Token).ConfigureAwait(false);
+            using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout, _time);
+            await heldLock.ReleaseAsync(timeout.Token).AnyContext();
             return true;
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)

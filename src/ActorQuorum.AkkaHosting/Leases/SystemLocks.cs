@@ -26,7 +26,8 @@ internal sealed class SystemLocks : IExtension
         var extension = system.WithExtension<SystemLocks, Provider>();
         return extension._locks.GetOrAdd(
             timeToLive,
-            static (time, system) => new(() => new(QuorumSetup.GetStore(system), new() { TimeToLive = time })),
+            static (time, system) =>
+                new(() => new(QuorumSetup.GetStore(system), QuorumSetup.GetLockOptions(system) with { TimeToLive = time })),
             extension._system).Value;
     }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.AkkaHosting.Gates;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
@@ -6,7 +7,7 @@ namespace ActorQuorum.AkkaHosting.Singletons;
 /// Open while no other node can have started its singleton. The node's role cannot tell this, because it is out of date after a pause.
 /// A linearizable read proves that no other leader was elected before the read was sent, and a new leader delays its work.
 /// </summary>
-internal sealed class LeadershipGate(QuorumNode node, long term, Bytes key, TimeProvider time) : MessageGate
+internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, TimeProvider time) : MessageGate
 {
     // Another node's clock may run faster than the local clock, so the gate closes slightly early.
     private const double OpenFraction = 0.9;
@@ -32,7 +33,7 @@ internal sealed class LeadershipGate(QuorumNode node, long term, Bytes key, Time
         var (sentAt, delay) = (time.GetTimestamp(), node.SuccessorWorkDelay);
         try
         {
-            if (delay > TimeSpan.Zero) await node.Store.GetAsync(key, Consistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            if (delay > TimeSpan.Zero) await node.Store.GetAsync(key, Consistency.Linearizable, cancellationToken).AnyContext();
         }
         catch (QuorumException)
         {
@@ -54,8 +55,8 @@ internal sealed class LeadershipGate(QuorumNode node, long term, Bytes key, Time
             var pause = delay > TimeSpan.Zero ? delay / ConfirmationsPerDelay : s_soleMemberPause;
 
             // Timers round down to whole milliseconds, and a pause of zero would spin.
-            await Task.Delay(pause + TimeSpan.FromMilliseconds(1), time, cancellationToken).ConfigureAwait(false);
-            await ConfirmAsync(cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause + TimeSpan.FromMilliseconds(1), time, cancellationToken).AnyContext();
+            await ConfirmAsync(cancellationToken).AnyContext();
         }
     }
 

@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Gates;
 using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.Event;
@@ -7,7 +8,7 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Singletons;
 
 /// <summary>Runs an actor while this node is the leader, and publishes its path for the proxies.</summary>
-internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, string name, Func<long, Props> props, TimeProvider time)
+internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, string name, Func<long, Props> props, TimeProvider time)
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan s_restartPause = TimeSpan.FromSeconds(1);
@@ -27,9 +28,13 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 + "call WithRemoting or WithClustering.");
         }
 
-        SingletonHost.For(system).Add(new QuorumSingleton(system, node, name, props, time).LeadAsync);
+        Host(system, name, props, time);
         return system.ActorOf(Props.Create(() => new SingletonProxy(node, name)), $"{name}-proxy");
     }
+
+    /// <summary>Runs the singleton whenever this node is the leader.</summary>
+    public static void Host(ActorSystem system, string name, Func<long, Props> props, TimeProvider time) =>
+        SingletonHost.For(system).Add(new QuorumSingleton(system, QuorumSetup.GetSingletonNode(system), name, props, time).LeadAsync);
 
     private async Task LeadAsync(NodeRole role, CancellationToken leadershipToken)
     {
@@ -37,7 +42,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         {
             try
             {
-                await RunBehindGateAsync(role, leadershipToken).ConfigureAwait(false);
+                await RunBehindGateAsync(role, leadershipToken).AnyContext();
                 if (leadershipToken.IsCancellationRequested) return;
             }
 #pragma warning disable CA1031 // A failing singleton must not stop the program.
@@ -47,16 +52,16 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 _log.Error(error, "The singleton {0} could not start. Next attempt in {1} s", name, s_restartPause.TotalSeconds);
             }
 
-            await Task.Delay(s_restartPause, leadershipToken).ConfigureAwait(false);
+            await Task.Delay(s_restartPause, time, leadershipToken).AnyContext();
         }
     }
 
     private async Task RunBehindGateAsync(NodeRole role, CancellationToken leadershipToken)
     {
         var gate = new LeadershipGate(node, role.Term, _key, time);
-        while (!await IsMemberAsync(leadershipToken).ConfigureAwait(false)
-            || !await gate.ConfirmAsync(leadershipToken).ConfigureAwait(false))
-            await Task.Delay(s_retryPause, leadershipToken).ConfigureAwait(false);
+        while (!await IsMemberAsync(leadershipToken).AnyContext()
+            || !await gate.ConfirmAsync(leadershipToken).AnyContext())
+            await Task.Delay(s_retryPause, time, leadershipToken).AnyContext();
 
         var path = ((ExtendedActorSystem)system).Guardian.Path / $"{name}-{role.Term}";
         using var stopped = CancellationTokenSource.CreateLinkedTokenSource(leadershipToken);
@@ -64,13 +69,13 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         ActorGates.For(system).Add(path, gate);
         try
         {
-            await RunAsync(role, path.Name, leadershipToken).ConfigureAwait(false);
+            await RunAsync(role, path.Name, leadershipToken).AnyContext();
         }
         finally
         {
             ActorGates.For(system).Remove(path, gate);
-            await stopped.CancelAsync().ConfigureAwait(false);
-            await confirming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopped.SignalAsync().AnyContext();
+            await confirming.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -79,7 +84,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     {
         try
         {
-            return await ClusterMembership.For(system).IsMemberAsync(leadershipToken).ConfigureAwait(false);
+            return await ClusterMembership.For(system).IsMemberAsync(leadershipToken).AnyContext();
         }
         catch (QuorumException)
         {
@@ -90,14 +95,14 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     private async Task RunAsync(NodeRole role, string actorName, CancellationToken leadershipToken)
     {
         var actor = system.ActorOf(props(role.Term), actorName);
-        Task stopped = actor.WatchAsync(CancellationToken.None);
+        var stopped = TerminationWatch.WaitAsync(actor);
         _log.Info("The singleton {0} is starting as {1}", name, actor.Path);
         long revision;
         try
         {
             var path = actor.Path.ToSerializationFormatWithAddress(((ExtendedActorSystem)system).Provider.DefaultAddress);
-            revision = await PublishAsync(new(role.Term, path), leadershipToken).ConfigureAwait(false);
-            await stopped.WaitAsync(leadershipToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            revision = await PublishAsync(new(role.Term, path), leadershipToken).AnyContext();
+            await stopped.WaitAsync(leadershipToken).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (!leadershipToken.IsCancellationRequested)
                 _log.Warning("The singleton {0} has stopped itself. Restarting it in {1} s", name, s_restartPause.TotalSeconds);
         }
@@ -105,10 +110,10 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         {
             // The actor finishes its current message. Messages still in its mailbox are not processed.
             system.Stop(actor);
-            await stopped.ConfigureAwait(false);
+            await stopped.AnyContext();
         }
 
-        await WithdrawAsync(revision).ConfigureAwait(false);
+        await WithdrawAsync(revision).AnyContext();
     }
 
     /// <summary>Stores the singleton's location, but never overwrites an entry written by a later leader.</summary>
@@ -118,11 +123,11 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
         {
             try
             {
-                var entry = await node.Store.GetAsync(_key, cancellationToken: leadershipToken).ConfigureAwait(false);
+                var entry = await node.Store.GetAsync(_key, cancellationToken: leadershipToken).AnyContext();
                 if (SingletonLocation.From(entry) is not { } known || known.Term <= location.Term)
                 {
                     var result = await node.Store.CompareAndSetAsync(_key, entry?.ModRevision ?? 0, location.ToString(), leadershipToken)
-                        .ConfigureAwait(false);
+                        .AnyContext();
                     if (result.IsCommitted) return result.Revision;
                 }
             }
@@ -131,7 +136,7 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
                 _log.Debug("Could not publish the path of the singleton {0}, retrying: {1}", name, error.Message);
             }
 
-            await Task.Delay(s_retryPause, leadershipToken).ConfigureAwait(false);
+            await Task.Delay(s_retryPause, time, leadershipToken).AnyContext();
         }
     }
 
@@ -140,11 +145,10 @@ internal sealed class QuorumSingleton(ActorSystem system, QuorumNode node, strin
     /// </summary>
     private async Task WithdrawAsync(long revision)
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
         try
         {
-            await node.Store.CommitAsync(new StoreTransaction().WhenUnchanged(_key, revision).Delete(_key), timeout.Token)
-                .ConfigureAwait(false);
+            await node.Store.CommitAsync(new StoreTransaction().WhenUnchanged(_key, revision).Delete(_key), timeout.Token).AnyContext();
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {

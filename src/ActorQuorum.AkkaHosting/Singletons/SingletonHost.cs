@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Membership;
-using ActorQuorum.Capabilities;
+using ActorQuorum.Scheduling;
 using Akka;
 using Akka.Actor;
 using Akka.Event;
@@ -19,7 +19,7 @@ internal sealed class SingletonHost : IExtension
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(10);
 
     private readonly ActorSystem _system;
-    private readonly QuorumNode _node;
+    private readonly ISingletonNode _node;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly List<Task> _singletons = [];
@@ -27,10 +27,10 @@ internal sealed class SingletonHost : IExtension
 
     private SingletonHost(ActorSystem system)
     {
-        (_system, _node) = (system, QuorumSetup.GetNode(system));
+        (_system, _node) = (system, QuorumSetup.GetSingletonNode(system));
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, "quorum-singletons", async () =>
         {
-            await StopOnceAsync().ConfigureAwait(false);
+            await StopOnceAsync().AnyContext();
             return Done.Instance;
         });
         ClusterMembership.For(system).Removed.UnsafeRegister(_ => _ = StopOnceAsync(), null);
@@ -43,20 +43,21 @@ internal sealed class SingletonHost : IExtension
     {
         lock (_gate)
         {
-            if (_stopTask is null) _singletons.Add(Task.Run(() => _node.WhileLeadingAsync(lead, _stopping.Token)));
+            if (_stopTask is null) _singletons.Add(Scheduler.Run(() => _node.WhileLeadingAsync(lead, _stopping.Token)));
         }
     }
 
-    private Task StopOnceAsync()
+    /// <summary>Stops all singletons permanently, and hands over the leadership.</summary>
+    public Task StopOnceAsync()
     {
-        lock (_gate) return _stopTask ??= Task.Run(StopAsync);
+        lock (_gate) return _stopTask ??= Scheduler.Run(StopAsync);
     }
 
     private async Task StopAsync()
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_singletons).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await HandOverAsync().ConfigureAwait(false);
+        await _stopping.SignalAsync().AnyContext();
+        await Task.WhenAll(_singletons).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await HandOverAsync().AnyContext();
         _ = AvoidLeadershipAsync();
     }
 
@@ -66,10 +67,10 @@ internal sealed class SingletonHost : IExtension
         var pause = s_firstPause;
         while (true)
         {
-            await Task.Delay(pause).ConfigureAwait(false);
-            if (_system.WhenTerminated.IsCompleted || _node.Completion.IsCompleted) return;
-            if (!_node.IsLeader) continue;
-            await HandOverAsync().ConfigureAwait(false);
+            await Task.Delay(pause, Scheduler.Time).AnyContext();
+            if (_system.WhenTerminated.IsCompleted || _node.IsStopped) return;
+            if (_node.Status.Role != Role.Leader) continue;
+            await HandOverAsync().AnyContext();
             pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
         }
     }
@@ -77,18 +78,18 @@ internal sealed class SingletonHost : IExtension
     /// <summary>Prefers the next voter by name, so that two stopping nodes do not pass the leadership back and forth.</summary>
     private async Task HandOverAsync()
     {
-        if (!_node.IsLeader) return;
+        if (_node.Status.Role != Role.Leader) return;
         try
         {
-            using var timeout = new CancellationTokenSource(s_handOverTimeout);
-            var inspection = await _node.InspectAsync(timeout.Token).ConfigureAwait(false);
+            using var timeout = new CancellationTokenSource(s_handOverTimeout, Scheduler.Time);
+            var inspection = await _node.InspectAsync(timeout.Token).AnyContext();
             var self = inspection.Status.Self;
             var successor = inspection.Status.Members
                 .Where(member => !member.IsLearner && inspection.Peers.Any(peer => peer.Id == member.Id && peer.IsConnected))
                 .OrderBy(member => string.CompareOrdinal(member.Name, self.Name) < 0)
                 .FirstOrDefault(member => member.Id != self.Id);
-            if (successor is not null && !await ((ITransferNode)_node).HandOverAsync(successor.Id, s_handOverTimeout).ConfigureAwait(false))
-                await _node.HandOverAsync(s_handOverTimeout).ConfigureAwait(false);
+            if (successor is not null && !await _node.HandOverAsync(s_handOverTimeout, successor.Id).AnyContext())
+                await _node.HandOverAsync(s_handOverTimeout).AnyContext();
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {

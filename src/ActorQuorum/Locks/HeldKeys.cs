@@ -1,5 +1,6 @@
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -67,7 +68,7 @@ internal sealed class HeldKeys
 
     private static async Task StopWatchAsync(CancellationTokenSource watch)
     {
-        using (watch) await watch.CancelAsync().ConfigureAwait(false);
+        using (watch) await watch.SignalAsync().AnyContext();
     }
 
     private void StartWatch(ByteString key)
@@ -80,11 +81,11 @@ internal sealed class HeldKeys
     {
         for (var pause = s_watchDelay; ; pause = s_retryPause)
         {
-            await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested) return;
             try
             {
-                if (await WaitForLossAsync(key, stop).ConfigureAwait(false)) Remove(key)?.Invoke();
+                if (await WaitForLossAsync(key, stop).AnyContext()) Remove(key)?.Invoke();
             }
             catch (Exception e) when (e is QuorumException or CompactedException or OperationCanceledException)
             {
@@ -100,9 +101,9 @@ internal sealed class HeldKeys
     /// <returns>False if the watch ended first.</returns>
     private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
     {
-        var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).ConfigureAwait(false);
+        var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();
         if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
-        await foreach (var changes in _store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, stop).ConfigureAwait(false))
+        await foreach (var changes in _store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, stop).AnyContext())
             if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
         return false;
     }
@@ -120,8 +121,8 @@ internal sealed class HeldKeys
         if (missingKeys.Count == 0) return;
         try
         {
-            using var timeout = new CancellationTokenSource(s_checkTimeout);
-            if (await _store.Leases.GetAsync(_lease.Id, timeout.Token).ConfigureAwait(false) is { } lease)
+            using var timeout = new CancellationTokenSource(s_checkTimeout, Scheduler.Time);
+            if (await _store.Leases.GetAsync(_lease.Id, timeout.Token).AnyContext() is { } lease)
                 missingKeys.ExceptWith(lease.Keys.Select(key => key.ToByteString()));
             foreach (var key in missingKeys) Remove(key)?.Invoke();
         }

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -35,7 +36,7 @@ internal sealed class LockSession : IAsyncDisposable
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<LockSession> StartAsync(QuorumStore store, QuorumLockOptions options) =>
-        new(store, options, await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, options.Time).ConfigureAwait(false));
+        new(store, options, await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, options.Time).AnyContext());
 
     /// <summary>Adds a key that is about to be created.</summary>
     /// <returns>False if the session has ended.</returns>
@@ -72,7 +73,7 @@ internal sealed class LockSession : IAsyncDisposable
     {
         try
         {
-            var existed = await _store.DeleteAsync(key.Memory, cancellationToken).ConfigureAwait(false);
+            var existed = await _store.DeleteAsync(key.Memory, cancellationToken).AnyContext();
             Remove(key);
             return existed;
         }
@@ -91,7 +92,7 @@ internal sealed class LockSession : IAsyncDisposable
         if (!Lease.IsValid) return;
         try
         {
-            if (!await DeleteAsync(key).ConfigureAwait(false) && !isCreated) Abandon(key);
+            if (!await DeleteAsync(key).AnyContext() && !isCreated) Abandon(key);
         }
         catch (QuorumException)
         {
@@ -102,9 +103,9 @@ internal sealed class LockSession : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         lock (_gate) _isClosed = true;
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _cleanupTask.ConfigureAwait(false);
-        await Lease.DisposeAsync().ConfigureAwait(false);
+        await _stop.SignalAsync().AnyContext();
+        await _cleanupTask.AnyContext();
+        await Lease.DisposeAsync().AnyContext();
     }
 
     private void Abandon(ByteString key)
@@ -112,7 +113,7 @@ internal sealed class LockSession : IAsyncDisposable
         lock (_gate)
         {
             Forget(key);
-            if (!_isClosed && _cleanupTask.IsCompleted) _cleanupTask = Task.Run(CleanUpAsync);
+            if (!_isClosed && _cleanupTask.IsCompleted) _cleanupTask = Scheduler.Run(CleanUpAsync);
         }
     }
 
@@ -129,21 +130,21 @@ internal sealed class LockSession : IAsyncDisposable
             if (TryClose())
             {
                 // Revoking the lease deletes all its keys and makes delayed requests fail.
-                await Lease.DisposeAsync().ConfigureAwait(false);
+                await Lease.DisposeAsync().AnyContext();
                 return;
             }
 
             var pause = _options.TimeToLive / 3;
             try
             {
-                await DeleteAbandonedAsync().ConfigureAwait(false);
+                await DeleteAbandonedAsync().AnyContext();
             }
             catch (Exception e) when (e is QuorumException or OperationCanceledException)
             {
                 pause = s_retryPause;
             }
 
-            await Task.Delay(pause, _options.Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, _options.Time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -155,8 +156,8 @@ internal sealed class LockSession : IAsyncDisposable
 
     private async Task DeleteAbandonedAsync()
     {
-        if (await _store.Leases.GetAsync(Lease.Id, _stop.Token).ConfigureAwait(false) is not { } lease) return;
+        if (await _store.Leases.GetAsync(Lease.Id, _stop.Token).AnyContext() is not { } lease) return;
         foreach (var key in lease.Keys)
-            if (!IsUsed(key.ToByteString())) await _store.DeleteAsync(key, _stop.Token).ConfigureAwait(false);
+            if (!IsUsed(key.ToByteString())) await _store.DeleteAsync(key, _stop.Token).AnyContext();
     }
 }

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
@@ -45,6 +46,10 @@ public sealed class QuorumLock : IAsyncDisposable
     /// <summary>Whether this process holds the lock. This is a local check that does not contact the cluster.</summary>
     public bool IsHeld => !Lost.IsCancellationRequested && Volatile.Read(ref _isReleased) == 0;
 
+    internal ByteString Key => _key;
+
+    internal long LeaseId => _session.Lease.Id;
+
     /// <summary>Releases the lock.</summary>
     /// <param name="cancellationToken">Cancels the wait. The lock is then released in the background.</param>
     /// <returns>True if the lock was still held; false if it had already been lost.</returns>
@@ -64,7 +69,7 @@ public sealed class QuorumLock : IAsyncDisposable
         if (!TryBeginRelease()) return;
         try
         {
-            await ReleaseCoreAsync(default).ConfigureAwait(false);
+            await ReleaseCoreAsync(default).AnyContext();
         }
         catch (QuorumException)
         {
@@ -80,15 +85,15 @@ public sealed class QuorumLock : IAsyncDisposable
 
     private void ReportLoss()
     {
-        if (Volatile.Read(ref _isReleased) == 0) _ = _lost.CancelAsync();
+        if (Volatile.Read(ref _isReleased) == 0) _ = _lost.SignalAsync();
     }
 
     private bool TryBeginRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;
 
     private async Task<bool> ReleaseCoreAsync(CancellationToken cancellationToken)
     {
-        await _lostRegistration.DisposeAsync().ConfigureAwait(false);
+        await _lostRegistration.DisposeAsync().AnyContext();
         return !_lost.IsCancellationRequested && _session.Lease.IsValid
-            && await _session.DeleteAsync(_key, cancellationToken).ConfigureAwait(false);
+            && await _session.DeleteAsync(_key, cancellationToken).AnyContext();
     }
 }

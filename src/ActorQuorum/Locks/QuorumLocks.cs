@@ -1,5 +1,6 @@
 using ActorQuorum.KeyValues.Locks;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -62,7 +63,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
     /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public async Task<QuorumLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
-        (await TryAcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+        (await TryAcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
 
     /// <summary>Tries to acquire a lock within the specified time.</summary>
     /// <param name="name">The name of the lock.</param>
@@ -95,14 +96,14 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     internal async Task<LeaseStatus?> FindHolderAsync(string name, CancellationToken cancellationToken)
     {
-        var (first, _, _) = await _search.FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken).ConfigureAwait(false);
+        var (first, _, _) = await _search.FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken).AnyContext();
         if (first is null) return null;
         Task<LockSession>? session;
         lock (_gate) session = _session;
         if (session is { IsCompletedSuccessfully: true, Result: var current }
             && current.Lease.Id == first.Lease && !current.IsHeld(first.Key))
             return null;
-        return await _store.Leases.GetAsync(first.Lease, cancellationToken).ConfigureAwait(false);
+        return await _store.Leases.GetAsync(first.Lease, cancellationToken).AnyContext();
     }
 
     /// <summary>Releases all locks.</summary>
@@ -112,8 +113,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         Task<LockSession>? last;
         lock (_gate) (last, _session, _isDisposed) = (_session, null, true);
         if (last is null) return;
-        await ((Task)last).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (last.IsCompletedSuccessfully) await (await last.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+        await ((Task)last).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (last.IsCompletedSuccessfully) await (await last.AnyContext()).DisposeAsync().AnyContext();
     }
 
     /// <summary>Releases all locks, blocking the calling thread. Prefer <see cref="DisposeAsync"/>.</summary>
@@ -126,7 +127,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         {
             try
             {
-                return await AttemptAsync(name, bytes, wait, start, cancellationToken).ConfigureAwait(false);
+                return await AttemptAsync(name, bytes, wait, start, cancellationToken).AnyContext();
             }
             catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts)
             {
@@ -141,17 +142,17 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var session = await GetSessionAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+            var session = await GetSessionAsync().WaitAsync(cancellationToken).AnyContext();
             var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
             if (!session.TryAdd(key)) continue;
-            if (await JoinAsync(session, bytes, key, cancellationToken).ConfigureAwait(false) is not { } joined) continue;
-            joined = await SkipOtherKeysAsync(session, joined, cancellationToken).ConfigureAwait(false);
+            if (await JoinAsync(session, bytes, key, cancellationToken).AnyContext() is not { } joined) continue;
+            joined = await SkipOtherKeysAsync(session, joined, cancellationToken).AnyContext();
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
             var result = joined.IsFirst ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
-                ? await WaitAsync(session, joined, remaining, cancellationToken).ConfigureAwait(false)
+                ? await WaitAsync(session, joined, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;
             if (result == WaitResult.Acquired && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
-            await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).ConfigureAwait(false);
+            await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).AnyContext();
             if (result == WaitResult.TimedOut) return null;
         }
     }
@@ -162,11 +163,11 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     {
         try
         {
-            return await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).ConfigureAwait(false);
+            return await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Message == Refusal.NoSuchLease.Error)
         {
-            await session.Lease.DisposeAsync().ConfigureAwait(false);
+            await session.Lease.DisposeAsync().AnyContext();
             return null;
         }
         catch (QuorumException e) when (e.Error is not (QuorumError.OutcomeUnknown or QuorumError.Stopped))
@@ -176,7 +177,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
         catch (QuorumException)
         {
-            await session.DiscardAsync(key, isCreated: false).WaitAsync(cancellationToken).ConfigureAwait(false);
+            await session.DiscardAsync(key, isCreated: false).WaitAsync(cancellationToken).AnyContext();
             throw;
         }
         catch
@@ -190,7 +191,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     {
         try
         {
-            return await _search.SkipOtherKeysAsync(joined, cancellationToken).ConfigureAwait(false);
+            return await _search.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
         }
         catch
         {
@@ -210,7 +211,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         {
             try
             {
-                return await _queue.WaitAsync(joined, stop.Token).ConfigureAwait(false) is null ? WaitResult.Lost : WaitResult.Acquired;
+                return await _queue.WaitAsync(joined, stop.Token).AnyContext() is null ? WaitResult.Lost : WaitResult.Acquired;
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
@@ -221,7 +222,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             {
                 // The candidate keeps its position as long as the lease is alive, so retry.
                 joined = joined with { Position = null };
-                await Task.Delay(s_retryPause, _options.Time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(s_retryPause, _options.Time, stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch
             {

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Locks;
@@ -96,10 +97,10 @@ internal sealed class RenewedLease : IAsyncDisposable
         var sentAt = time.GetTimestamp();
         try
         {
-            var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).ConfigureAwait(false);
+            var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).AnyContext();
             var lease = new RenewedLease(leases, id, timeToLive, sentAt, time);
             if (lease.IsValid) return lease;
-            await lease.DisposeAsync().ConfigureAwait(false);
+            await lease.DisposeAsync().AnyContext();
         }
         catch (OperationCanceledException)
         {
@@ -115,7 +116,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// delay the notification of other locks.
     /// </summary>
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
-        _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).CancelAsync(), source);
+        _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).SignalAsync(), source);
 
     /// <summary>Resets <see cref="AtRisk"/> and <see cref="WasAtRisk"/>, so that an outage in the past does not stop new work.</summary>
     public void ResetRisk()
@@ -131,21 +132,21 @@ internal sealed class RenewedLease : IAsyncDisposable
     public Task LoseAsync(string reason)
     {
         lock (_gate) (Reason, _isLost) = (reason, true);
-        return Task.WhenAll(_atRisk.CancelAsync(), _lost.CancelAsync());
+        return Task.WhenAll(_atRisk.SignalAsync(), _lost.SignalAsync());
     }
 
     /// <summary>Revokes the lease, so that its keys are deleted immediately.</summary>
     public async ValueTask DisposeAsync()
     {
         var isValid = IsValid;
-        await _lost.CancelAsync().ConfigureAwait(false);
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _renewalTask.ConfigureAwait(false);
+        await _lost.SignalAsync().AnyContext();
+        await _stop.SignalAsync().AnyContext();
+        await _renewalTask.AnyContext();
         if (!isValid) return;
         try
         {
-            using var timeout = new CancellationTokenSource(s_revokeTimeout);
-            await _leases.RevokeAsync(Id, timeout.Token).ConfigureAwait(false);
+            using var timeout = new CancellationTokenSource(s_revokeTimeout, _time);
+            await _leases.RevokeAsync(Id, timeout.Token).AnyContext();
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {
@@ -158,16 +159,16 @@ internal sealed class RenewedLease : IAsyncDisposable
         var pause = RenewInterval;
         while (true)
         {
-            await Task.Delay(pause, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, _time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (!IsValid) return;
             var sentAt = _time.GetTimestamp();
             try
             {
-                using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-                timeout.CancelAfter(_timeToLive * RenewAfter);
-                if (await _leases.KeepAliveAsync(Id, timeout.Token).ConfigureAwait(false) is null)
+                using var timeout = new CancellationTokenSource(_timeToLive * RenewAfter, _time);
+                using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, timeout.Token);
+                if (await _leases.KeepAliveAsync(Id, attempt.Token).AnyContext() is null)
                 {
-                    await LoseAsync("its lease has expired or was revoked").ConfigureAwait(false);
+                    await LoseAsync("its lease has expired or was revoked").AnyContext();
                     return;
                 }
 

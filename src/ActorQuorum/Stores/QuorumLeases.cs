@@ -1,6 +1,7 @@
 using ActorQuorum.Auth;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Stores;
 
@@ -42,7 +43,7 @@ public sealed class QuorumLeases
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(timeToLive.Ticks, nameof(timeToLive));
         if (id == 0) id = NewLeaseId();
         var command = LeaseRequests.Grant(id, (long)Math.Ceiling(timeToLive.TotalSeconds), Caller);
-        QuorumStore.EnsureSuccess(await _gateway.ProposeAsync(command, cancellationToken).ConfigureAwait(false));
+        QuorumStore.EnsureSuccess(await _gateway.ProposeAsync(command, cancellationToken).AnyContext());
         return id;
     }
 
@@ -52,7 +53,7 @@ public sealed class QuorumLeases
     /// <returns>Whether the lease existed.</returns>
     /// <exception cref="QuorumException">The command was not acknowledged.</exception>
     public async Task<bool> RevokeAsync(long id, CancellationToken cancellationToken = default) =>
-        NullIfNotFound(await _gateway.ProposeAsync(LeaseRequests.Revoke(id, Caller), cancellationToken).ConfigureAwait(false)) is not null;
+        NullIfNotFound(await _gateway.ProposeAsync(LeaseRequests.Revoke(id, Caller), cancellationToken).AnyContext()) is not null;
 
     /// <summary>
     /// Renews a lease. The leader confirms its leadership before it responds, so a successful call guarantees the full time to live.
@@ -66,7 +67,7 @@ public sealed class QuorumLeases
     public async Task<TimeSpan?> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
         var answer = await _gateway.QueryAsync(LeaseRequests.KeepAlive(id, Caller), Consistency.Linearizable, cancellationToken)
-            .ConfigureAwait(false);
+            .AnyContext();
         return NullIfNotFound(answer) is { } found ? TimeSpan.FromSeconds(LeaseAnswers.Read(found.Payload).TtlSeconds) : null;
     }
 
@@ -78,10 +79,10 @@ public sealed class QuorumLeases
     public async Task<LeaseStatus?> GetAsync(long id, CancellationToken cancellationToken = default)
     {
         var timeQuery = LeaseRequests.TimeToLive(id, Caller);
-        var time = NullIfNotFound(await _gateway.QueryAsync(timeQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
+        var time = NullIfNotFound(await _gateway.QueryAsync(timeQuery, Consistency.Linearizable, cancellationToken).AnyContext());
         if (time is null) return null;
         var keysQuery = LeaseRequests.Keys(id, Caller);
-        var keys = NullIfNotFound(await _gateway.QueryAsync(keysQuery, Consistency.Linearizable, cancellationToken).ConfigureAwait(false));
+        var keys = NullIfNotFound(await _gateway.QueryAsync(keysQuery, Consistency.Linearizable, cancellationToken).AnyContext());
         if (keys is null) return null;
         var (remaining, granted) = LeaseAnswers.Read(time.Payload);
         return new(id, TimeSpan.FromSeconds(granted), TimeSpan.FromSeconds(remaining), LeaseAnswers.ReadKeys(keys.Payload));
@@ -93,14 +94,13 @@ public sealed class QuorumLeases
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     public async Task<IReadOnlyList<long>> ListAsync(CancellationToken cancellationToken = default)
     {
-        var answer = await _gateway.QueryAsync(LeaseRequests.All(Caller), Consistency.Linearizable, cancellationToken)
-            .ConfigureAwait(false);
+        var answer = await _gateway.QueryAsync(LeaseRequests.All(Caller), Consistency.Linearizable, cancellationToken).AnyContext();
         return LeaseAnswers.ReadIds(QuorumStore.EnsureSuccess(answer).Payload);
     }
 
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
     /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>
-    internal static long NewLeaseId() => (long)(QuorumNode.NewId() >> 1) | (1L << 62);
+    internal static long NewLeaseId() => (long)(Scheduler.NewId() >> 1) | (1L << 62);
 
     private static CommandResult? NullIfNotFound(CommandResult result) =>
         result.Error == Refusal.NoSuchLease.Error ? null : QuorumStore.EnsureSuccess(result);

@@ -1,6 +1,7 @@
 using ActorQuorum.Auth;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
@@ -40,7 +41,7 @@ public sealed class QuorumStore
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
-        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).ConfigureAwait(false);
+        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
@@ -60,7 +61,7 @@ public sealed class QuorumStore
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
-        var (response, revision) = await ReadAsync(request, consistency, cancellationToken).ConfigureAwait(false);
+        var (response, revision) = await ReadAsync(request, consistency, cancellationToken).AnyContext();
         return response.ToPage(revision);
     }
 
@@ -85,7 +86,7 @@ public sealed class QuorumStore
     public async Task<long> PutAsync(Bytes key, Bytes value, long lease, CancellationToken cancellationToken = default)
     {
         var request = new PutRequest { Key = key.ToByteString(), Value = value.ToByteString(), Lease = lease };
-        return (await WriteAsync(CommandKind.Put, request, cancellationToken).ConfigureAwait(false)).Revision;
+        return (await WriteAsync(CommandKind.Put, request, cancellationToken).AnyContext()).Revision;
     }
 
     /// <summary>Deletes a key.</summary>
@@ -96,7 +97,7 @@ public sealed class QuorumStore
     /// The delete was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
     public async Task<bool> DeleteAsync(Bytes key, CancellationToken cancellationToken = default) =>
-        await DeleteAsync(StoreRange.Of(key), cancellationToken).ConfigureAwait(false) > 0;
+        await DeleteAsync(StoreRange.Of(key), cancellationToken).AnyContext() > 0;
 
     /// <summary>Deletes the keys of a range in one revision.</summary>
     /// <param name="range">The range of keys.</param>
@@ -109,7 +110,7 @@ public sealed class QuorumStore
     {
         ArgumentNullException.ThrowIfNull(range);
         var request = new DeleteRangeRequest { Key = Start(range), RangeEnd = End(range) };
-        var result = await WriteAsync(CommandKind.DeleteRange, request, cancellationToken).ConfigureAwait(false);
+        var result = await WriteAsync(CommandKind.DeleteRange, request, cancellationToken).AnyContext();
         return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
     }
 
@@ -138,13 +139,13 @@ public sealed class QuorumStore
     public async Task<StoreOutcome> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        var (response, revision) = await CommitAsync(transaction.Request, cancellationToken).ConfigureAwait(false);
+        var (response, revision) = await CommitAsync(transaction.Request, cancellationToken).AnyContext();
         return new(response.Succeeded, revision);
     }
 
     internal async Task<(TxnResponse Response, long Revision)> CommitAsync(TxnRequest request, CancellationToken cancellationToken)
     {
-        var result = await WriteAsync(CommandKind.Txn, request, cancellationToken).ConfigureAwait(false);
+        var result = await WriteAsync(CommandKind.Txn, request, cancellationToken).AnyContext();
         return (TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
     }
 
@@ -190,10 +191,10 @@ public sealed class QuorumStore
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
         var query = Command.Encode(CommandKind.Range, request, Caller);
-        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).ConfigureAwait(false);
+        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).AnyContext();
         return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
     }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        EnsureSuccess(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).ConfigureAwait(false));
+        EnsureSuccess(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).AnyContext());
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Stores;
 
@@ -15,8 +16,8 @@ internal static class StoreWatch
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
         WatchHub hub, KeyInterval keys, long from, long now, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var signal = new SemaphoreSlim(0);
-        using var watch = hub.Open(new(keys), from, () => Wake(signal), now);
+        var signal = new ChangeSignal();
+        using var watch = hub.Open(new(keys), from, signal.Set, now);
         var changes = new List<KeyVersion>();
         while (true)
         {
@@ -34,19 +35,7 @@ internal static class StoreWatch
             }
 
             changes.Clear();
-            if (state == WatchState.UpToDate && watch.TryWait()) await signal.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    private static void Wake(SemaphoreSlim signal)
-    {
-        try
-        {
-            signal.Release();
-        }
-        catch (ObjectDisposedException)
-        {
-            // The reader has stopped.
+            if (state == WatchState.UpToDate && watch.TryWait()) await signal.WaitAsync(cancellationToken).AnyContext();
         }
     }
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -13,7 +14,7 @@ internal sealed class CandidateQueue(QuorumStore store)
         ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
     {
         var request = Candidate.Join(name, key, lease, value);
-        var (response, revision) = await store.CommitAsync(request, cancellationToken).ConfigureAwait(false);
+        var (response, revision) = await store.CommitAsync(request, cancellationToken).AnyContext();
         return JoinedCandidate.Read(name, key, value, response, revision);
     }
 
@@ -26,12 +27,12 @@ internal sealed class CandidateQueue(QuorumStore store)
         while (true)
         {
             if (position is null)
-                (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).ConfigureAwait(false);
+                (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).AnyContext();
             joined = await _search.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
-                .ConfigureAwait(false);
+                .AnyContext();
             if (!candidate.TryReadPosition(joined.Position!, out var predecessor)) return null;
             if (predecessor is null) return joined.Revision;
-            await WaitForEitherDeleteAsync(predecessor, candidate.Key, joined.Revision, cancellationToken).ConfigureAwait(false);
+            await WaitForEitherDeleteAsync(predecessor, candidate.Key, joined.Revision, cancellationToken).AnyContext();
             position = null;
         }
     }
@@ -44,9 +45,8 @@ internal sealed class CandidateQueue(QuorumStore store)
         {
             var completed = await Task.WhenAny(
                     WaitForDeleteAsync(firstKey, afterRevision, cancellation.Token),
-                    WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token))
-                .ConfigureAwait(false);
-            await completed.ConfigureAwait(false);
+                    WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token)).AnyContext();
+            await completed.AnyContext();
         }
         catch (CompactedException)
         {
@@ -54,14 +54,14 @@ internal sealed class CandidateQueue(QuorumStore store)
         }
         finally
         {
-            await cancellation.CancelAsync().ConfigureAwait(false);
+            await cancellation.SignalAsync().AnyContext();
         }
     }
 
     private async Task WaitForDeleteAsync(ByteString key, long afterRevision, CancellationToken cancellationToken)
     {
         var interval = new KeyInterval(key.Memory, default);
-        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, cancellationToken).ConfigureAwait(false))
+        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, cancellationToken).AnyContext())
         {
             // A key that was overwritten without its lease has left the queue too.
             if (changes.Changes[0].Entry is not { } entry || !CandidateKey.IsNamedAfter(key.Span, entry.Lease)) return;

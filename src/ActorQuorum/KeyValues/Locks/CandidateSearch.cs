@@ -1,4 +1,5 @@
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -16,12 +17,12 @@ internal sealed class CandidateSearch(QuorumStore store)
     {
         while (true)
         {
-            var (found, revision) = await store.RangeAsync(Candidate.First(name), cancellationToken).ConfigureAwait(false);
+            var (found, revision) = await store.RangeAsync(Candidate.First(name), cancellationToken).AnyContext();
             var oldest = found.Kvs.FirstOrDefault();
             if (oldest is null || CandidateKey.Matches(name, oldest)) return (oldest, null, revision);
-            var (first, _) = await ScanAsync(name, revision, cancellationToken).ConfigureAwait(false);
+            var (first, _) = await ScanAsync(name, revision, cancellationToken).AnyContext();
             if (first is null) return (null, oldest, revision);
-            (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).ConfigureAwait(false);
+            (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).AnyContext();
             if (found.Kvs is [var current] && current.CreateRevision == first.CreateRevision) return (current, null, revision);
         }
     }
@@ -33,12 +34,12 @@ internal sealed class CandidateSearch(QuorumStore store)
         if (joined.Position?.Kvs is not [var own, var before] || own.CreateRevision != candidate.CreateRevision
             || CandidateKey.Matches(candidate.Name, before))
             return joined;
-        var (_, predecessor) = await ScanAsync(candidate.Name, candidate.CreateRevision - 1, cancellationToken).ConfigureAwait(false);
+        var (_, predecessor) = await ScanAsync(candidate.Name, candidate.CreateRevision - 1, cancellationToken).AnyContext();
         if (predecessor is not null) return joined with { Position = new() { Kvs = { own, predecessor } } };
 
         // The candidate's own key may have been deleted during the scan.
         var request = new RangeRequest { Key = candidate.Key, KeysOnly = true };
-        var (position, revision) = await store.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+        var (position, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
         return joined with { Position = position, Revision = revision };
     }
 
@@ -53,7 +54,7 @@ internal sealed class CandidateSearch(QuorumStore store)
         KeyValue? oldest = null, newest = null;
         while (true)
         {
-            var (page, _) = await store.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+            var (page, _) = await store.RangeAsync(request, cancellationToken).AnyContext();
             foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && CandidateKey.Matches(name, key)))
             {
                 if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
