@@ -8,6 +8,7 @@ using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.TestKit.Linearizability.Models;
+using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit;
 
@@ -20,7 +21,6 @@ public sealed class SimulationRun
 {
     private const int MinClients = 5;
     private const int LeaseHolders = 5;
-    private const int LockClients = 4;
     private const int ClientDoublings = 4;
     private const long MinSegmentBytes = 16 << 10;
     private const int SegmentDoublings = 8;
@@ -58,6 +58,7 @@ public sealed class SimulationRun
     private readonly List<SimulatedClient> _clients = [];
     private readonly List<SimulatedLeaseClient> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
+    private readonly List<IWorkload> _workloads = [];
     private int _compactions;
 
     /// <summary>Creates the cluster without running it.</summary>
@@ -78,6 +79,8 @@ public sealed class SimulationRun
             Log = node.Log with { CheckInterval = checkInterval },
         }));
         Cluster.WriteTraceTo(options.Trace);
+        Programs = new(Cluster, options);
+        if (options.Leases) Add(new LockWorkload(Programs));
     }
 
     /// <summary>The cluster, for inspection after a failure.</summary>
@@ -91,6 +94,8 @@ public sealed class SimulationRun
 
     /// <summary>The result of the linearizability check, or null if the check has not run yet.</summary>
     public LinearizabilityResult? Linearizability { get; private set; }
+
+    internal ProgramSet Programs { get; }
 
     /// <summary>
     /// Excludes bit flips from runs with membership changes or solo nodes. A damaged leader could pass its state to new members,
@@ -113,6 +118,7 @@ public sealed class SimulationRun
         }
 
         if (_options.Leases) StartLeaseClients();
+        foreach (var workload in _workloads) workload.Start();
         StartWatchers();
         if (_options.Snapshots) EnableSnapshotFaults();
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
@@ -121,14 +127,19 @@ public sealed class SimulationRun
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
+        Programs.EndFaults();
         changes?.Stop();
         upgrade?.Finish();
         nemesis.Stop();
         (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
         Settle();
+        Programs.Thread.ThrowIfLeft();
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
     }
+
+    /// <summary>Adds a workload before the run.</summary>
+    internal void Add(IWorkload workload) => _workloads.Add(workload);
 
     /// <summary>
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
@@ -193,14 +204,6 @@ public sealed class SimulationRun
             _leaseClients.Add(new SimulatedLeaseHolder(Cluster, random, number));
             _leaseClients[^1].Start();
         }
-
-        // The lock clients have their own random stream, so that they do not affect the choices of the lease holders.
-        var lockRandom = new SplitMix64(_options.Seed ^ 0x10C4_5000);
-        for (var number = 1; number <= LockClients; number++)
-        {
-            _leaseClients.Add(new SimulatedLockClient(Cluster, lockRandom, number));
-            _leaseClients[^1].Start();
-        }
     }
 
     private void StartWatchers()
@@ -252,7 +255,8 @@ public sealed class SimulationRun
             Cluster.RunUntil(
                 () => _clients.TrueForAll(client => !client.IsBusy) && _leaseClients.TrueForAll(holder => !holder.IsBusy),
                 "every request has ended", SettleSeconds);
-            if (_options.Leases)
+            foreach (var workload in _workloads) workload.Finish(SettleSeconds);
+            if (_workloads.Count > 0)
                 Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
@@ -269,6 +273,7 @@ public sealed class SimulationRun
         }
         catch (TimeoutException timeout)
         {
+            Programs.Thread.ThrowIfLeft();
             throw new GuaranteeViolationException("Liveness", timeout.Message);
         }
 

@@ -1,5 +1,3 @@
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Remoting.Messages;
 
@@ -35,9 +33,7 @@ public sealed partial class SimulatedCluster
     public SimulatedRequest KeepAlive(SimulatedNode node, long id, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Lease, Consistency.Serializable, LeaseRequests.KeepAlive(id), timeoutSeconds);
 
-    internal SimulatedRequest Commit(SimulatedNode node, TxnRequest request, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, request), timeoutSeconds);
-
-    internal SimulatedRequest Range(SimulatedNode node, RangeRequest request, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Query, Consistency.Linearizable, Command.Encode(CommandKind.Range, request), timeoutSeconds);
+    /// <summary>Sends an encoded request. The revision of a response about a lease is not checked.</summary>
+    internal SimulatedRequest Send(SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload) =>
+        Ask(node, kind, kind == RequestKind.Lease ? Consistency.Serializable : consistency, payload, timeoutSeconds: 5);
 }

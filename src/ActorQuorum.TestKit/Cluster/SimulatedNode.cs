@@ -172,6 +172,8 @@ public sealed partial class SimulatedNode
 
     internal InvariantSet Invariants => _invariants;
 
+    internal SimulatedProcess? Process => _process;
+
     internal RaftCore Core => Actors?.Core ?? throw new InvalidOperationException($"{Name} is not running");
 
     internal WatchHub Watches => Store.Watches;

@@ -1,6 +1,7 @@
 using System.Runtime.Loader;
 using ActorQuorum.Actors.Startup;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Dispatch;
 
@@ -40,10 +41,17 @@ internal sealed class SimulatedProcess
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
 
+    /// <summary>Starts a process without an actor system.</summary>
+    public SimulatedProcess(Simulation simulation, NodeClock clock)
+    {
+        (_simulation, Clock, System) = (simulation, clock, null!);
+        clock.Process = this;
+    }
+
     /// <summary>Starts a process with an empty actor system.</summary>
     public SimulatedProcess(
         Simulation simulation, long node, NodeClock clock, Func<TimeSpan>? maxTurnDelay = null,
-        string name = "actorquorum", BootstrapSetup? settings = null)
+        string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
     {
         (_simulation, _node, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
         clock.Process = this;
@@ -53,7 +61,9 @@ internal sealed class SimulatedProcess
         using var reflectionScope = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
         var previous = s_current;
         s_current = this;
-        System = ActorSystem.Create(name, settings ?? Settings);
+        System = extraSetup is null
+            ? ActorSystem.Create(name, settings ?? Settings)
+            : ActorSystem.Create(name, ActorSystemSetup.Create(settings ?? Settings, extraSetup));
         s_current = previous;
     }
 
@@ -80,7 +90,16 @@ internal sealed class SimulatedProcess
     /// <summary>Returns false to discard work. The argument is the mailbox to run, or null for a timer.</summary>
     public Func<IRunnable?, bool>? Accepts { get; init; }
 
-    public bool IsStopped => Lifetime.HasEnded;
+    /// <summary>Runs each step of this process, or null to run the steps directly.</summary>
+    public Action<Action>? RunStep { get; set; }
+
+    /// <summary>The process that contains this one, or null. Both pause and end together.</summary>
+    public SimulatedProcess? Host { get; init; }
+
+    public bool IsStopped => Lifetime.HasEnded || Host is { IsStopped: true };
+
+    /// <summary>The end of the last pause.</summary>
+    public TimeSpan PausedUntil => Host?._pausedUntil ?? _pausedUntil;
 
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
@@ -145,16 +164,17 @@ internal sealed class SimulatedProcess
     internal void RunMailbox(IRunnable mailbox)
     {
         if (IsStopped) return;
-        if (_simulation.Now < _pausedUntil)
+        if (_simulation.Now < PausedUntil)
         {
-            _simulation.After(_pausedUntil - _simulation.Now, () => RunMailbox(mailbox));
+            _simulation.After(PausedUntil - _simulation.Now, () => RunMailbox(mailbox));
             return;
         }
 
         var previous = s_current;
         s_current = this;
         BeforeMailboxRuns?.Invoke(mailbox);
-        mailbox.Run();
+        if (RunStep is null) mailbox.Run();
+        else RunStep(mailbox.Run);
         s_current = previous;
         EndStep();
     }
@@ -162,15 +182,16 @@ internal sealed class SimulatedProcess
     private void RunWhenAwake(Action action)
     {
         if (IsStopped) return;
-        if (_simulation.Now < _pausedUntil)
+        if (_simulation.Now < PausedUntil)
         {
-            _simulation.After(_pausedUntil - _simulation.Now, () => RunWhenAwake(action));
+            _simulation.After(PausedUntil - _simulation.Now, () => RunWhenAwake(action));
             return;
         }
 
         var previous = s_current;
         s_current = this;
-        Lifetime.Guard(action);
+        if (RunStep is null) Lifetime.Guard(action);
+        else RunStep(action);
         s_current = previous;
         EndStep();
     }

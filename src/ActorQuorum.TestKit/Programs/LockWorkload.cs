@@ -1,0 +1,96 @@
+using ActorQuorum.Locks;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Invariants.Clients;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>Programs that compete for one lock with <see cref="QuorumLocks"/>. Some have two tasks, which share a lease.</summary>
+internal sealed class LockWorkload(ProgramSet programs) : IWorkload
+{
+    public const string LockName = SimulatedLeaseHolder.KeyPrefix + "turns";
+
+    private const int ProgramCount = 3;
+    private const int MinTtlSeconds = 2;
+    private const int TtlChoices = 3;
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan s_maxWorkStep = TimeSpan.FromMilliseconds(300);
+
+    private readonly LocksAreExclusive _invariant = programs.Cluster.Invariants.Locks;
+    private readonly List<SimulatedProgram> _running = [];
+    private bool _isStopping;
+
+    public void Start()
+    {
+        for (var number = 1; number <= ProgramCount; number++) programs.Start($"lock client {number}", RunAsync);
+        LockOperator.Start(programs, LockName);
+    }
+
+    public void Finish(double withinSeconds)
+    {
+        var counts = _invariant.GetCounts(LockName);
+        var taken = counts.Taken;
+        programs.Cluster.RunUntil(() => counts.Taken > taken, "the lock has a new holder", withinSeconds);
+        _isStopping = true;
+        programs.Cluster.RunUntil(
+            () => _running.TrueForAll(program => program.Process.IsStopped),
+            "every lock is released, or its holder has learned of its loss", withinSeconds);
+    }
+
+    private async Task RunAsync(SimulatedProgram program, SimulatedGateway gateway)
+    {
+        _running.Add(program);
+        var timeToLive = TimeSpan.FromSeconds(MinTtlSeconds + programs.Random.Below(TtlChoices));
+        var options = new QuorumLockOptions { TimeToLive = timeToLive, Holder = program.Name, Time = program.Time };
+        await using (var locks = new QuorumLocks(new(gateway), options))
+        {
+            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, locks) : Task.CompletedTask;
+            await Task.WhenAll(CompeteAsync(program, locks), second);
+        }
+
+        _running.Remove(program);
+    }
+
+    private async Task CompeteAsync(SimulatedProgram program, QuorumLocks locks)
+    {
+        while (!_isStopping)
+        {
+            await program.DelayAsync(s_maxPause);
+            await using var held = await TryAcquireAsync(program, locks);
+            if (held is not null) await WorkAsync(program, held);
+        }
+    }
+
+    private async Task<QuorumLock?> TryAcquireAsync(SimulatedProgram program, QuorumLocks locks)
+    {
+        var wait = programs.Random.Between(TimeSpan.Zero, s_maxWait);
+        using var timeout = new CancellationTokenSource(wait, program.Time);
+        try
+        {
+            return programs.Random.Below(4) == 0
+                ? await locks.AcquireAsync(LockName, timeout.Token)
+                : await locks.TryAcquireAsync(LockName, wait);
+        }
+        catch (Exception error) when (error is QuorumException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
+    private async Task WorkAsync(SimulatedProgram program, QuorumLock held)
+    {
+        var holder = new Holder(LockName, program, held);
+        void Check()
+        {
+            if (held.IsHeld) _invariant.RecordWork(holder);
+        }
+
+        program.Run(() => _invariant.Begin(holder));
+        program.Stepped += Check;
+        for (var steps = 1 << (int)programs.Random.Below(5); held.IsHeld && (steps > 0 || _invariant.IsDeleted(holder)); steps--)
+            await program.DelayAsync(s_maxWorkStep);
+        program.Stepped -= Check;
+        _invariant.End(holder, isLost: !held.IsHeld);
+    }
+}

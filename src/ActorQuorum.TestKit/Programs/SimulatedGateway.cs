@@ -1,0 +1,154 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
+using Google.Protobuf;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>Connects a program to the simulated nodes. Like a client, it uses one node until a request fails.</summary>
+/// <param name="programs">The programs of the run.</param>
+/// <param name="clock">The clock of the program's process.</param>
+/// <param name="embeddedNode">The node in the program's process, or null. The program then uses no other node.</param>
+internal sealed class SimulatedGateway(ProgramSet programs, NodeClock clock, SimulatedNode? embeddedNode = null) : IStoreGateway
+{
+    private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_connectionTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_watchReconnectInterval = TimeSpan.FromSeconds(2);
+
+    private readonly SimulatedCluster _cluster = programs.Cluster;
+    private SimulatedNode? _node;
+
+    public long Term { get; private set; }
+
+    /// <summary>Until this time, requests and responses are lost, and watches are silent.</summary>
+    public TimeSpan CutUntil { get; set; }
+
+    /// <summary>Until this time, requests and responses are delayed, and can overtake each other.</summary>
+    public TimeSpan SlowUntil { get; set; }
+
+    private bool IsCut => _cluster.Now < CutUntil;
+
+    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        if (!programs.HasOlderRelease || !Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange)
+            return await SendAsync(RequestKind.Command, Consistency.Linearizable, command, cancellationToken);
+
+        // Every real release can delete keys, but the older of the SimulatedReleases needs a transaction for that.
+        var delete = new RequestOp { RequestDeleteRange = DeleteRangeRequest.Parser.ParseFrom(request.Span) };
+        var result = await ProposeAsync(Command.Encode(CommandKind.Txn, new TxnRequest { Success = { delete } }), cancellationToken);
+        return result.IsSuccess
+            ? result with { Payload = TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses[0].ResponseDeleteRange.ToByteArray() }
+            : result;
+    }
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);
+
+    /// <summary>Reconnects regularly, because a node that has crashed does not end its watches.</summary>
+    public async IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfZero(fromRevision);
+        while (true)
+        {
+            using var timeout = new CancellationTokenSource(s_watchReconnectInterval, clock);
+            using var connection = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+            if (Connect() is { } node)
+            {
+                var changes = StoreWatch.ReadAsync(node.Watches, keys, fromRevision, now: 0, connection.Token);
+                await using var watch = changes.GetAsyncEnumerator(connection.Token);
+                while (await TryMoveNextAsync(watch) && !IsCut)
+                {
+                    fromRevision = watch.Current.Revision + 1;
+                    yield return watch.Current;
+                }
+            }
+
+            await Task.Delay(Timeout.InfiniteTimeSpan, clock, connection.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private static async Task<bool> TryMoveNextAsync(IAsyncEnumerator<StoreChanges> watch)
+    {
+        var next = watch.MoveNextAsync().AsTask();
+        await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        return !next.IsCanceled && await next;
+    }
+
+    private SimulatedNode? Connect()
+    {
+        if (embeddedNode is not null) return embeddedNode;
+        if (_node is not { IsRunning: true })
+        {
+            var running = _cluster.Nodes.Where(node => node.IsRunning).ToArray();
+            _node = running.Length == 0 ? null : running[programs.Random.Below(running.Length)];
+        }
+
+        return _node;
+    }
+
+    private async Task<CommandResult> SendAsync(
+        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!programs.Thread.CheckCurrent()) programs.Thread.ThrowIfLeft();
+        var response = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var node = Connect();
+        Transmit(() =>
+        {
+            if (IsCut || node is not { IsRunning: true } || (embeddedNode is not null && clock.Process!.IsStopped))
+            {
+                LoseConnection(kind, response);
+                return;
+            }
+
+            var request = _cluster.Send(node, kind, consistency, payload);
+            request.Completed = () => Transmit(() => Respond(kind, node, request, response));
+        });
+        using (cancellationToken.UnsafeRegister(_ => Cancel(response, cancellationToken), null)) return await response.Task;
+    }
+
+    private void Cancel(TaskCompletionSource<CommandResult> response, CancellationToken cancellationToken)
+    {
+        if (response.TrySetCanceled(cancellationToken)) _node = null;
+    }
+
+    private void Respond(RequestKind kind, SimulatedNode node, SimulatedRequest request, TaskCompletionSource<CommandResult> response)
+    {
+        if (IsCut)
+        {
+            LoseConnection(kind, response);
+        }
+        else if (request.Result is { } result)
+        {
+            if (node.IsRunning) Term = Math.Max(Term, node.Term);
+            _cluster.Simulation.Trace.Mix((ulong)result.Revision);
+            response.TrySetResult(result);
+        }
+        else
+        {
+            // A read has no effect, so its outcome is never unknown.
+            var isUnanswered = request.Error == QuorumError.OutcomeUnknown && kind != RequestKind.Command;
+            Fail(response, isUnanswered ? QuorumError.TimedOut : request.Error!.Value, request.Message!);
+        }
+    }
+
+    private void LoseConnection(RequestKind kind, TaskCompletionSource<CommandResult> response) => _cluster.Simulation.After(
+        programs.Random.Between(TimeSpan.Zero, s_connectionTimeout),
+        () => Fail(response, kind == RequestKind.Command ? QuorumError.OutcomeUnknown : QuorumError.TimedOut, "the connection was lost"));
+
+    private void Fail(TaskCompletionSource<CommandResult> response, QuorumError error, string message)
+    {
+        if (response.TrySetException(new QuorumException(error, message))) _node = null;
+    }
+
+    private void Transmit(Action arrive) => _cluster.Simulation.After(
+        programs.Random.Between(TimeSpan.Zero, _cluster.Now < SlowUntil ? s_maxSlowLatency : s_maxLatency), arrive);
+}

@@ -1,0 +1,90 @@
+using ActorQuorum.Core;
+using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>A user's process. Its tasks, timers and actors run on the simulation's thread, and only while the process runs.</summary>
+internal sealed class SimulatedProgram
+{
+    private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
+
+    private readonly ProgramSet _set;
+    private readonly Context _context;
+
+    public SimulatedProgram(ProgramSet set, string name, SimulatedProcess process)
+    {
+        (_set, Name, Process, _context) = (set, name, process, new(this));
+        process.RunStep = step => Run(_context, step);
+        process.Stepped = EndStep;
+    }
+
+    public string Name { get; }
+
+    public SimulatedProcess Process { get; }
+
+    public TimeProvider Time => Process.Clock;
+
+    /// <summary>Whether the process is paused, or has just resumed and may have overdue timers.</summary>
+    public bool IsPaused => _set.Cluster.Now <= Process.PausedUntil;
+
+    /// <summary>Called after each step, inside the program.</summary>
+    public Action? Stepped { get; set; }
+
+    private SplitMix64 Random => _set.Random;
+
+    /// <summary>Starts a task. If it throws, the run fails.</summary>
+    public void Start(Func<Task> work) => Process.After(TimeSpan.Zero, () => _ = GuardAsync(work));
+
+    /// <summary>Runs an action inside the program at once, even during a pause. If it throws, the run fails after the step.</summary>
+    public void Run(Action action) => Run(_context, action);
+
+    /// <summary>Waits for a random time on the program's clock.</summary>
+    public Task DelayAsync(TimeSpan max) => Task.Delay(Random.Between(TimeSpan.FromMilliseconds(1), max), Time);
+
+    private async Task GuardAsync(Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+#pragma warning disable CA1031 // The step rethrows it.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            Process.Lifetime.Fail(error);
+        }
+    }
+
+    private void Run(Context context, Action action)
+    {
+        var previous = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(context);
+        Process.Lifetime.Guard(() => _set.Thread.Run(action));
+        SynchronizationContext.SetSynchronizationContext(previous);
+    }
+
+    private void EndStep()
+    {
+        if (Stepped is { } stepped) Run(stepped);
+        _set.Thread.ThrowIfLeft();
+        if (Process.Failure is { } error)
+            throw error as GuaranteeViolationException ?? new GuaranteeViolationException("NoUnexpectedError", $"{Name} failed: {error}");
+    }
+
+    private sealed class Context(SimulatedProgram program) : SchedulingContext
+    {
+        public override TimeProvider Time => program.Time;
+
+        public override ulong NewId() => program.Random.Next();
+
+        /// <summary>Uses another context, because a continuation runs inline if the context that it captured is current.</summary>
+        public override void Cancel(CancellationTokenSource source) => program.Run(new Context(program), source.Cancel);
+
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            if (program._set.Thread.CheckCurrent())
+                program.Process.After(program.Random.Between(TimeSpan.Zero, s_maxTaskDelay), () => d(state));
+        }
+    }
+}
