@@ -93,13 +93,13 @@ internal sealed class SimulatedProcess
     /// <summary>Runs each step of this process, or null to run the steps directly.</summary>
     public Action<Action>? RunStep { get; set; }
 
-    /// <summary>The process that contains this one, or null. Both pause and end together.</summary>
+    /// <summary>The process that contains this one, or null. Its pauses and its end apply to this one too.</summary>
     public SimulatedProcess? Host { get; init; }
 
     public bool IsStopped => Lifetime.HasEnded || Host is { IsStopped: true };
 
     /// <summary>The end of the last pause.</summary>
-    public TimeSpan PausedUntil => Host?._pausedUntil ?? _pausedUntil;
+    public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;

@@ -44,20 +44,20 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         var options = new QuorumLockOptions { TimeToLive = timeToLive, Holder = program.Name, Time = program.Time };
         await using (var locks = new QuorumLocks(new(gateway), options))
         {
-            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, locks) : Task.CompletedTask;
-            await Task.WhenAll(CompeteAsync(program, locks), second);
+            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, gateway, locks) : Task.CompletedTask;
+            await Task.WhenAll(CompeteAsync(program, gateway, locks), second);
         }
 
         _running.Remove(program);
     }
 
-    private async Task CompeteAsync(SimulatedProgram program, QuorumLocks locks)
+    private async Task CompeteAsync(SimulatedProgram program, SimulatedGateway gateway, QuorumLocks locks)
     {
         while (!_isStopping)
         {
             await program.DelayAsync(s_maxPause);
             await using var held = await TryAcquireAsync(program, locks);
-            if (held is not null) await WorkAsync(program, held);
+            if (held is not null) await WorkAsync(program, held, programs.MaybeDisturb(program, gateway));
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
-    private async Task WorkAsync(SimulatedProgram program, QuorumLock held)
+    private async Task WorkAsync(SimulatedProgram program, QuorumLock held, TimeSpan atLeastUntil)
     {
         var holder = new Holder(LockName, program, held);
         void Check()
@@ -88,8 +88,12 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 
         program.Run(() => _invariant.Begin(holder));
         program.Stepped += Check;
-        for (var steps = 1 << (int)programs.Random.Below(5); held.IsHeld && (steps > 0 || _invariant.IsDeleted(holder)); steps--)
+        do
+        {
             await program.DelayAsync(s_maxWorkStep);
+        }
+        while (held.IsHeld && (programs.Cluster.Now < atLeastUntil || _invariant.IsDeleted(holder) || programs.Random.Below(3) != 0));
+
         program.Stepped -= Check;
         _invariant.End(holder, isLost: !held.IsHeld);
     }

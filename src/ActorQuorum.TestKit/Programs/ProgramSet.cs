@@ -11,11 +11,14 @@ namespace ActorQuorum.TestKit.Programs;
 /// <summary>Starts the programs of a run on machines of their own, injects their faults, and restarts them after a crash.</summary>
 internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions options)
 {
-    private static readonly TimeSpan s_maxFaultInterval = TimeSpan.FromSeconds(10);
+    private const int HoldersPerDisturbance = 5;
+
+    private static readonly TimeSpan s_maxDisturbanceDelay = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan s_maxFaultInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan s_maxFaultDuration = TimeSpan.FromSeconds(5);
 
     private static readonly ImmutableArray<FaultKind> s_faults =
-        [FaultKind.Crash, FaultKind.Pause, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
+        [FaultKind.Crash, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
 
     public SimulatedCluster Cluster => cluster;
 
@@ -47,25 +50,39 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         ScheduleFault(program, gateway, () => Start(name, main, actors));
     }
 
+    /// <summary>
+    /// Sometimes pauses or disconnects a program that has just become a holder, because random faults seldom hit a holder for long enough.
+    /// The connection is slow before it breaks, so that the last renewal is old when it arrives.
+    /// </summary>
+    /// <returns>The time until which the holder should work.</returns>
+    public TimeSpan MaybeDisturb(SimulatedProgram program, SimulatedGateway gateway)
+    {
+        var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
+        if (!HasFaults || Random.Below(HoldersPerDisturbance) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
+        var delay = Random.Between(TimeSpan.Zero, s_maxDisturbanceDelay);
+        var duration = Random.Between(s_maxFaultDuration / 3, s_maxFaultDuration);
+        if (fault == FaultKind.Partition) gateway.SlowUntil = cluster.Now + delay;
+        cluster.Simulation.After(delay, () => Inject(fault, duration, program, gateway));
+        return cluster.Now + delay + duration;
+    }
+
     private void ScheduleFault(SimulatedProgram program, SimulatedGateway gateway, Action restart) =>
         cluster.Simulation.After(Random.Between(TimeSpan.Zero, s_maxFaultInterval), () =>
         {
             if (!HasFaults) return;
             var fault = s_faults[(int)Random.Below(s_faults.Length)];
-            if (options.Faults.Contains(fault)) Inject(fault, program, gateway, restart);
-            if (!program.Process.IsStopped) ScheduleFault(program, gateway, restart);
+            var duration = Random.Between(TimeSpan.Zero, s_maxFaultDuration);
+            if (options.Faults.Contains(fault)) Inject(fault, duration, program, gateway);
+            if (program.Process.IsStopped) cluster.Simulation.After(duration, restart);
+            else ScheduleFault(program, gateway, restart);
         });
 
-    private void Inject(FaultKind fault, SimulatedProgram program, SimulatedGateway gateway, Action restart)
+    private void Inject(FaultKind fault, TimeSpan duration, SimulatedProgram program, SimulatedGateway gateway)
     {
-        var duration = Random.Between(TimeSpan.Zero, s_maxFaultDuration);
         cluster.TraceFault($"{fault} of {program.Name} for {duration.TotalMilliseconds:F0} ms");
         switch (fault)
         {
-            case FaultKind.Crash:
-                program.Process.Crash();
-                cluster.Simulation.After(duration, restart);
-                break;
+            case FaultKind.Crash: program.Process.Crash(); break;
             case FaultKind.Pause: program.Process.Pause(duration); break;
             case FaultKind.Partition: gateway.CutUntil = cluster.Now + duration; break;
             case FaultKind.Delay: gateway.SlowUntil = cluster.Now + duration; break;

@@ -16,7 +16,7 @@ namespace ActorQuorum.TestKit.Programs;
 internal sealed class SimulatedGateway(ProgramSet programs, NodeClock clock, SimulatedNode? embeddedNode = null) : IStoreGateway
 {
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan s_connectionTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_watchReconnectInterval = TimeSpan.FromSeconds(2);
 

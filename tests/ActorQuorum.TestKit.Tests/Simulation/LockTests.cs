@@ -1,0 +1,66 @@
+using ActorQuorum.TestKit.Invariants.Clients;
+using ActorQuorum.TestKit.Programs;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.TestKit.Tests.Simulation;
+
+public sealed class LockTests(ITestOutputHelper output)
+{
+    [Fact]
+    public void Holders_change_and_are_lost_paused_and_evicted()
+    {
+        var counts = new HolderCounts();
+        for (ulong seed = 1; seed <= 16; seed++)
+        {
+            var run = CreateRun(seed);
+            run.Execute();
+            counts.Add(run.Cluster.Invariants.Locks.GetCounts(LockWorkload.LockName));
+        }
+
+        output.WriteLine(counts.ToString());
+        counts.Changed.ShouldBeGreaterThan(50);
+        counts.Lost.ShouldBeGreaterThan(5);
+        counts.Paused.ShouldBeGreaterThan(0);
+        counts.ReplacedWhilePaused.ShouldBeGreaterThan(0);
+        counts.Evicted.ShouldBeGreaterThan(0);
+    }
+
+    [Fact]
+    public void The_same_seed_gives_the_same_run() =>
+        CreateRun(seed: 2).Execute().TraceHash.ShouldBe(CreateRun(seed: 2).Execute().TraceHash);
+
+    [Theory]
+    [InlineData(nameof(Task.Run))]
+    [InlineData(nameof(Task.ConfigureAwait))]
+    [InlineData(nameof(CancellationTokenSource.CancelAsync))]
+    public void A_program_that_uses_the_thread_pool_fails_the_run(string method)
+    {
+        var run = new SimulationRun(new() { Seed = 1, Nodes = 1, Faults = [], Duration = TimeSpan.FromSeconds(1) });
+        run.Add(new ThreadPoolUser(run.Programs, method));
+        Should.Throw<GuaranteeViolationException>(() => run.Execute()).Guarantee.ShouldBe("OneThread");
+    }
+
+    private static SimulationRun CreateRun(ulong seed) => new(new() { Seed = seed, Nodes = 3, OperationsPerSecond = 5, Leases = true });
+
+    private sealed class ThreadPoolUser(ProgramSet programs, string method) : IWorkload
+    {
+        private readonly TaskCompletionSource _hasRun = new();
+
+        public void Start() => programs.Start("user", async (program, _) =>
+        {
+            using var source = new CancellationTokenSource();
+            source.Token.Register(_hasRun.SetResult);
+            switch (method)
+            {
+                case nameof(Task.Run): await Task.Run(source.Cancel); break;
+                case nameof(CancellationTokenSource.CancelAsync): await source.CancelAsync(); break;
+                default:
+                    await program.DelayAsync(TimeSpan.FromMilliseconds(10)).ConfigureAwait(false);
+                    _hasRun.SetResult();
+                    break;
+            }
+        });
+
+        public void Finish(double withinSeconds) => _hasRun.Task.Wait(TimeSpan.FromSeconds(withinSeconds)).ShouldBeTrue();
+    }
+}
