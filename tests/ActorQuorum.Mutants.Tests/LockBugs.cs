@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Lease = "src/ActorQuorum/Locks/RenewedLease.cs";
+    private const string Lock = "src/ActorQuorum/Locks/QuorumLock.cs";
+    private const string Locks = "src/ActorQuorum/Locks/QuorumLocks.cs";
+    private const string Queue = "src/ActorQuorum/KeyValues/Locks/CandidateQueue.cs";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("validity counted from the response", new Edit(Lease, "TryRenew(sentAt)", "TryRenew(_time.GetTimestamp())"))
+            with { Faults = ["Delay", "Partition", "Pause"] },
+        Bug("lock taken when the predecessor leaves, although an earlier candidate holds it",
+            new Edit(Queue, "position = null;", "return joined.Revision;")),
+        Bug("deadline not checked after a pause", new Edit(Lease, "|| GetTimeUntil(LostAfter) == TimeSpan.Zero", ""))
+            with { Faults = ["Pause"] },
+        Bug("token taken from the process's own counter", new Edit(Locks, "key, joined.Candidate.CreateRevision)", "key, _lastNumber)")),
+        Bug("deleted key not noticed", new Edit(Lock, "session.MarkHeld(key, ReportLoss);", "")) with { Faults = ["ClockDrift"] },
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) =>
+        AssertDetected(All, bug).Guarantee.ShouldBeOneOf("AtMostOneHolder", "TokensOnlyRise", "Liveness");
+
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) => new(name, edits) { Nodes = 3, Leases = true };
+}
