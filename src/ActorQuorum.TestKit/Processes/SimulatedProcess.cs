@@ -2,6 +2,7 @@ using System.Runtime.Loader;
 using ActorQuorum.Actors.Startup;
 using ActorQuorum.TestKit.Actors;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Dispatch;
 
@@ -42,10 +43,17 @@ internal sealed class SimulatedProcess
     private TimeSpan _pausedUntil;
     private (ActorPath? Actor, TimeSpan Until) _stall;
 
+    /// <summary>Starts a process without an actor system.</summary>
+    public SimulatedProcess(Simulation simulation, NodeClock clock)
+    {
+        (_simulation, Clock, System) = (simulation, clock, null!);
+        clock.Process = this;
+    }
+
     /// <summary>Starts a process with an empty actor system.</summary>
     public SimulatedProcess(
         Simulation simulation, long node, NodeClock clock, Func<TimeSpan>? maxTurnDelay = null,
-        string name = "actorquorum", BootstrapSetup? settings = null)
+        string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
     {
         (_simulation, _node, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
         clock.Process = this;
@@ -55,7 +63,9 @@ internal sealed class SimulatedProcess
         using var reflectionScope = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
         var previous = s_current;
         s_current = this;
-        System = ActorSystem.Create(name, settings ?? Settings);
+        System = extraSetup is null
+            ? ActorSystem.Create(name, settings ?? Settings)
+            : ActorSystem.Create(name, ActorSystemSetup.Create(settings ?? Settings, extraSetup));
         s_current = previous;
     }
 
@@ -82,7 +92,16 @@ internal sealed class SimulatedProcess
     /// <summary>Returns false to discard work. The argument is the mailbox to run, or null for a timer.</summary>
     public Func<IRunnable?, bool>? Accepts { get; init; }
 
-    public bool IsStopped => Lifetime.HasEnded;
+    /// <summary>Runs each step of this process, or null to run the steps directly.</summary>
+    public Action<Action>? RunStep { get; set; }
+
+    /// <summary>The process that contains this one, or null. Its pauses and its end apply to this one too.</summary>
+    public SimulatedProcess? Host { get; init; }
+
+    public bool IsStopped => Lifetime.HasEnded || Host is { IsStopped: true };
+
+    /// <summary>The end of the last pause.</summary>
+    public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
@@ -150,7 +169,7 @@ internal sealed class SimulatedProcess
     internal void RunMailbox(IRunnable mailbox)
     {
         if (IsStopped) return;
-        var until = _simulation.Now < _stall.Until && AkkaInternals.FindPath(mailbox) == _stall.Actor ? _stall.Until : _pausedUntil;
+        var until = _simulation.Now < _stall.Until && AkkaInternals.FindPath(mailbox) == _stall.Actor ? _stall.Until : PausedUntil;
         if (_simulation.Now < until)
         {
             _simulation.After(until - _simulation.Now, () => RunMailbox(mailbox));
@@ -160,7 +179,8 @@ internal sealed class SimulatedProcess
         var previous = s_current;
         s_current = this;
         BeforeMailboxRuns?.Invoke(mailbox);
-        mailbox.Run();
+        if (RunStep is null) mailbox.Run();
+        else RunStep(mailbox.Run);
         s_current = previous;
         EndStep();
     }
@@ -168,15 +188,16 @@ internal sealed class SimulatedProcess
     private void RunWhenAwake(Action action)
     {
         if (IsStopped) return;
-        if (_simulation.Now < _pausedUntil)
+        if (_simulation.Now < PausedUntil)
         {
-            _simulation.After(_pausedUntil - _simulation.Now, () => RunWhenAwake(action));
+            _simulation.After(PausedUntil - _simulation.Now, () => RunWhenAwake(action));
             return;
         }
 
         var previous = s_current;
         s_current = this;
-        Lifetime.Guard(action);
+        if (RunStep is null) Lifetime.Guard(action);
+        else RunStep(action);
         s_current = previous;
         EndStep();
     }

@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Faults;
+using ActorQuorum.TestKit.Invariants.Clients;
+using ActorQuorum.TestKit.Processes;
+using Akka.Actor.Setup;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>Starts the programs of a run on machines of their own, injects their faults, and restarts them after a crash.</summary>
+internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions options)
+{
+    private const int HoldersPerDisturbance = 5;
+
+    private static readonly TimeSpan s_maxDisturbanceDelay = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan s_maxFaultInterval = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan s_maxFaultDuration = TimeSpan.FromSeconds(5);
+
+    private static readonly ImmutableArray<FaultKind> s_faults =
+        [FaultKind.Crash, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
+
+    public SimulatedCluster Cluster => cluster;
+
+    /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
+    public SplitMix64 Random { get; } = new(options.Seed ^ 0x10C4_5000);
+
+    public SimulationThread Thread { get; } = new();
+
+    public bool HasOlderRelease => options.Upgrades;
+
+    public bool HasFaults { get; private set; } = !options.Faults.IsEmpty;
+
+    public void EndFaults() => HasFaults = false;
+
+    /// <summary>Starts a program, and starts it again after each crash.</summary>
+    /// <param name="name">The name in traces.</param>
+    /// <param name="main">The program's work.</param>
+    /// <param name="actors">Returns an additional setup for the program's actor system; null for a program without one.</param>
+    public void Start(
+        string name, Func<SimulatedProgram, SimulatedGateway, Task> main, Func<SimulatedGateway, NodeClock, Setup>? actors = null)
+    {
+        var clock = new NodeClock(cluster.Simulation);
+        var gateway = new SimulatedGateway(this, clock);
+        var process = actors is null
+            ? new SimulatedProcess(cluster.Simulation, clock)
+            : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(gateway, clock));
+        var program = new SimulatedProgram(this, name, process);
+        program.Start(() => main(program, gateway));
+        ScheduleFault(program, gateway, () => Start(name, main, actors));
+    }
+
+    /// <summary>
+    /// Sometimes pauses or disconnects a program that has just become a holder, because random faults seldom hit a holder for long enough.
+    /// The connection is slow before it breaks, so that the last renewal is old when it arrives.
+    /// </summary>
+    /// <returns>The time until which the holder should work.</returns>
+    public TimeSpan MaybeDisturb(SimulatedProgram program, SimulatedGateway gateway)
+    {
+        var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
+        if (!HasFaults || Random.Below(HoldersPerDisturbance) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
+        var delay = Random.Between(TimeSpan.Zero, s_maxDisturbanceDelay);
+        var duration = Random.Between(s_maxFaultDuration / 3, s_maxFaultDuration);
+        if (fault == FaultKind.Partition) gateway.SlowUntil = cluster.Now + delay;
+        cluster.Simulation.After(delay, () => Inject(fault, duration, program, gateway));
+        return cluster.Now + delay + duration;
+    }
+
+    private void ScheduleFault(SimulatedProgram program, SimulatedGateway gateway, Action restart) =>
+        cluster.Simulation.After(Random.Between(TimeSpan.Zero, s_maxFaultInterval), () =>
+        {
+            if (!HasFaults) return;
+            var fault = s_faults[(int)Random.Below(s_faults.Length)];
+            var duration = Random.Between(TimeSpan.Zero, s_maxFaultDuration);
+            if (options.Faults.Contains(fault)) Inject(fault, duration, program, gateway);
+            if (program.Process.IsStopped) cluster.Simulation.After(duration, restart);
+            else ScheduleFault(program, gateway, restart);
+        });
+
+    private void Inject(FaultKind fault, TimeSpan duration, SimulatedProgram program, SimulatedGateway gateway)
+    {
+        cluster.TraceFault($"{fault} of {program.Name} for {duration.TotalMilliseconds:F0} ms");
+        switch (fault)
+        {
+            case FaultKind.Crash: program.Process.Crash(); break;
+            case FaultKind.Pause: program.Process.Pause(duration); break;
+            case FaultKind.Partition: gateway.CutUntil = cluster.Now + duration; break;
+            case FaultKind.Delay: gateway.SlowUntil = cluster.Now + duration; break;
+            default:
+                program.Process.Clock.DriftPerMillion = (Random.Below(3) - 1) * LeasesLastTheirTtl.MaxDriftPerMillion;
+                break;
+        }
+    }
+}
