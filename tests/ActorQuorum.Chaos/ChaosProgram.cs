@@ -1,0 +1,60 @@
+using ActorQuorum.Chaos.Checks;
+using ActorQuorum.Chaos.Driver;
+using ActorQuorum.Chaos.Faults;
+using ActorQuorum.Chaos.Histories;
+using ActorQuorum.Chaos.Member;
+
+namespace ActorQuorum.Chaos;
+
+/// <summary>Partitions and pauses the processes of five-member Akka clusters, and checks what they did (docs/cluster-proof.md).</summary>
+internal static class ChaosProgram
+{
+    private const string Usage = """
+        Usage:
+          long DIRECTORY SEED CLUSTERS FAULTS   injects FAULTS random faults into each cluster
+          short DIRECTORY SEED                  injects a few faults into one cluster with short timeouts
+          report DIRECTORY                      checks the journals of an earlier run again
+        A run needs Linux, an empty DIRECTORY, and the programs unshare, nsenter and ip.
+        """;
+
+    public static async Task<int> Main(string[] args)
+    {
+        switch (args)
+        {
+            case ["member", .. var settings]:
+                await MemberProgram.RunAsync(settings);
+                return 0;
+            case ["long", var directory, var first, var clusters, var length]
+                when IsEmpty(directory) && int.TryParse(first, out var seed)
+                && int.TryParse(clusters, out var clusterCount) && clusterCount > 0 && int.TryParse(length, out var count) && count > 0:
+                return await Sandbox.RunAsync(args, () => RunAsync(
+                    directory, Enumerable.Range(seed, clusterCount), plan => plan.CreateLong(count), isFast: false));
+            case ["short", var directory, var first] when IsEmpty(directory) && int.TryParse(first, out var seed):
+                return await Sandbox.RunAsync(args, () => RunAsync(directory, [seed], plan => plan.CreateShort(), isFast: true));
+            case ["report", var directory] when !IsEmpty(directory):
+                return Report(directory);
+            default:
+                await Console.Error.WriteLineAsync(Usage);
+                return 2;
+        }
+    }
+
+    private static bool IsEmpty(string directory) => !Directory.Exists(directory) || !Directory.EnumerateFileSystemEntries(directory).Any();
+
+    private static async Task<int> RunAsync(string directory, IEnumerable<int> seeds, Func<FaultPlan, Fault[]> createFaults, bool isFast)
+    {
+        await Task.WhenAll(seeds.Select(seed => Task.Run(async () =>
+        {
+            using var cluster = await ProcessCluster.CreateAsync(Path.GetFullPath(Path.Combine(directory, $"seed-{seed}")), isFast);
+            await new ClusterRun(cluster, $"seed {seed}").RunAsync(createFaults(new(seed)));
+        })));
+        return Report(directory);
+    }
+
+    private static int Report(string directory)
+    {
+        var report = new RunReport([.. Directory.GetDirectories(directory).Order().Select(cluster => new JournalReader(cluster).Read())]);
+        report.Write(Console.Out);
+        return report.Violations.Count == 0 ? 0 : 1;
+    }
+}

@@ -1,0 +1,48 @@
+using System.Diagnostics;
+
+namespace ActorQuorum.Chaos.Driver;
+
+/// <summary>
+/// Runs the driver in private user, network and process namespaces. It needs no privileges there, and cannot change the machine's network.
+/// When the driver ends, the kernel removes all its processes and networks.
+/// </summary>
+internal static class Sandbox
+{
+    private const string InsideVariable = "ACTORQUORUM_CHAOS_SANDBOX";
+
+    /// <summary>The command that starts this program.</summary>
+    public static string[] Command { get; } = ["dotnet", typeof(Sandbox).Assembly.Location];
+
+    public static async Task<int> RunAsync(string[] args, Func<Task<int>> drive)
+    {
+        if (Environment.GetEnvironmentVariable(InsideVariable) is not null)
+        {
+            // The input closes when the outer process ends, even if it is killed.
+            new Thread(ExitWhenInputCloses) { IsBackground = true }.Start();
+            return await drive();
+        }
+
+        var start = new ProcessStartInfo(
+            "unshare", ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
+        {
+            RedirectStandardInput = true,
+            Environment =
+            {
+                [InsideVariable] = "1",
+                ["DOTNET_EnableDiagnostics"] = "0",
+                ["DOTNET_EnableWriteXorExecute"] = "0",
+                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+                ["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "10",
+            },
+        };
+        using var driver = Process.Start(start)!;
+        await driver.WaitForExitAsync();
+        return driver.ExitCode;
+    }
+
+    private static void ExitWhenInputCloses()
+    {
+        Console.OpenStandardInput().CopyTo(Stream.Null);
+        Environment.Exit(1);
+    }
+}
