@@ -8,7 +8,7 @@ namespace ActorQuorum.Chaos.Checks;
 /// </summary>
 internal sealed class WorkCheck
 {
-    // A message normally takes 20 ms. If it takes this long, a busy machine has paused its thread.
+    // A message normally takes 50 ms. If it takes this long, a busy machine has paused its thread.
     private const double StalledSeconds = 0.5;
 
     private readonly ILookup<string, Pause> _pauses;

@@ -11,7 +11,7 @@ internal sealed class ClusterRun(ProcessCluster cluster, string name)
     private const double LimitSeconds = 300;
 
     // Evidence that the cluster is whole must be this recent.
-    private const double RecentSeconds = 2;
+    private const double RecentSeconds = 3;
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
 

@@ -35,7 +35,7 @@ internal sealed class ProcessCluster : IDisposable
             actorquorum {
               cluster { id = chaos, members { {{string.Join(", ", members)}} } }
               peers.insecure = true
-              election { heartbeat = 200ms, timeout = 1s }
+              election { heartbeat = 300ms, timeout = 1s }
               storage.segment-size = 1MiB
             }
             """);

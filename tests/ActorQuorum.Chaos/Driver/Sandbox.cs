@@ -26,11 +26,14 @@ internal static class Sandbox
             "unshare", ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
         {
             RedirectStandardInput = true,
+
+            // The members inherit these settings. Without recompilation and spinning, twenty of them fit on two cores.
             Environment =
             {
                 [InsideVariable] = "1",
                 ["DOTNET_EnableDiagnostics"] = "0",
                 ["DOTNET_EnableWriteXorExecute"] = "0",
+                ["DOTNET_TC_CallCounting"] = "0",
                 ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
                 ["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "10",
             },

@@ -19,13 +19,14 @@ internal static class MemberProgram
 {
     public const int AkkaPort = 8111;
 
-    // The resolver keeps its default release-after of 40 s. The slower tick saves processor time.
+    // The resolver keeps its default release-after of 40 s. It would down all members before the lease decides, if its limit for an
+    // unstable cluster shrank with stable-after. The slower tick saves processor time.
     private const string Settings = """
-        akka.scheduler.tick-duration = 50ms
+        akka.scheduler.tick-duration = 100ms
         akka.log-dead-letters = off
         akka.cluster {
           seed-node-timeout = 1s
-          split-brain-resolver.stable-after = 5s
+          split-brain-resolver { stable-after = 5s, down-all-when-unstable = 15s }
           sharding.distributed-data.durable.keys = []
         }
         """;
@@ -43,7 +44,7 @@ internal static class MemberProgram
         """;
 
     private static readonly TimeSpan s_leaseRetry = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_entityWakeUp = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_entityWakeUp = TimeSpan.FromSeconds(2);
 
     public static async Task RunAsync(string[] args)
     {

@@ -4,7 +4,7 @@ using Akka.Cluster;
 
 namespace ActorQuorum.Chaos.Member;
 
-/// <summary>Records this member's view of the cluster after each change, and twice a second.</summary>
+/// <summary>Records this member's view of the cluster after each change, and once a second.</summary>
 internal sealed class ViewRecorder(Journal journal) : UntypedActor, IWithTimers
 {
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -18,7 +18,7 @@ internal sealed class ViewRecorder(Journal journal) : UntypedActor, IWithTimers
     {
         _cluster.Subscribe(
             Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
-        Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromMilliseconds(500));
+        Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromSeconds(1));
     }
 
     protected override void OnReceive(object message)
