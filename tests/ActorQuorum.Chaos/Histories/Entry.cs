@@ -20,7 +20,7 @@ internal abstract record Entry
     public string Process { get; init; } = "";
 }
 
-/// <summary>What a member knows about the cluster. Its own status is null until it has joined.</summary>
+/// <summary>A member's view of the cluster. Its own status is null until it has joined.</summary>
 internal sealed record View(string Self, MemberStatus? Status, Dictionary<string, MemberStatus> Members, int Unreachable) : Entry
 {
     [JsonIgnore]

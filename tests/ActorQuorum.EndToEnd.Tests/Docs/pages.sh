@@ -20,6 +20,9 @@ case $page in
     run csharp-1 'hello, from the Leader' ;;
   CONTRIBUTING.md)
     skip '--seeds' 'it takes minutes' ;;
+  docs/cluster-proof.md)
+    skip 'dotnet publish' 'it changes the clone'
+    skip 'long artifacts' 'it takes half an hour, and ChaosRunTests covers it' ;;
   docs/guides/back-up-and-restore.md)
     sed -i '/n[13] {/d' cluster.conf
     nodes n2
