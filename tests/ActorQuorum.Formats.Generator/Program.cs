@@ -5,7 +5,7 @@ using ActorQuorum.Tests.Common;
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
-      The scenarios are single, cluster, restore and vote. By default, all of them run.
+      The scenarios are single, cluster, restore, lease and vote. By default, all of them run.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -13,6 +13,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["single"] = SingleNodeScenario.RunAsync,
     ["cluster"] = ClusterScenario.RunAsync,
     ["restore"] = RestoreScenario.RunAsync,
+    ["lease"] = LeaseScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
 };
 

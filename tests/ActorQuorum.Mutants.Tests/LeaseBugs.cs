@@ -20,6 +20,9 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Faults = ["Partition", "Pause"] },
         Bug("lease renewed after its expiry was proposed",
             new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),
+        Bug("keep-alive answered while the log gives the lease less time",
+            new Edit(Clock, "? LeaseState.Recorded : LeaseState.Alive;", "? LeaseState.Alive : LeaseState.Alive;"))
+            with { Faults = ["HandOver"] },
         Bug("leader does not track leases restored from a snapshot",
             new Edit(Store, "changes = _areLeasesReplaced", "changes = _leaseChanges is null"))
             with { Snapshots = true, Faults = ["Crash"] },

@@ -12,7 +12,8 @@ namespace ActorQuorum.EndToEnd.Tests.Releases;
 internal sealed record Release(string Commit, string Command, int Level)
 {
     /// <summary>All releases, oldest first.</summary>
-    public static readonly IReadOnlyList<Release> All = [new("7681660", "actorquorum", 1), new("88709988", "aq", 1)];
+    public static readonly IReadOnlyList<Release> All =
+        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a62e87e0", "aq", 2)];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();

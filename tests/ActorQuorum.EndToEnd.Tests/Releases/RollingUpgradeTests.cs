@@ -29,10 +29,15 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     public void The_release_before_this_level_is_listed() =>
         Release.Last.Level.ShouldBeGreaterThanOrEqualTo(FeatureLevel.Current - 1, "Add the newest commit of main to Release.All.");
 
-    [Fact]
-    public async Task The_last_release_is_upgraded_under_writes_a_lock_and_a_watch()
+    /// <summary>The first release does not use Akka.Remote, so its clusters are upgraded all at once.</summary>
+    public static TheoryData<string> Commits => [.. Release.All.Skip(1).Select(release => release.Commit)];
+
+    [Theory]
+    [MemberData(nameof(Commits))]
+    public async Task A_release_is_upgraded_under_writes_a_lock_and_a_watch(string commit)
     {
-        var old = await Release.Last.BuildAsync();
+        var release = Release.All.Single(each => each.Commit == commit);
+        var old = await release.BuildAsync();
         var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         foreach (var node in Cluster.Nodes) node.Library = old;
         await Cluster.StartAsync();
@@ -53,13 +58,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
             await LeadAsync(n1);
             await ReplaceAsync(n2, ThisBuild);
             await ReplaceAsync(n3, old);
-            (await GetLevelsAsync()).ShouldAllBe(level => level == Release.Last.Level);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == release.Level);
 
             // n1 goes back, although this build has led the cluster and written its snapshots.
             await ReplaceAsync(n1, old);
             await LeadAsync(n1);
             await ReplaceAsync(n3, ThisBuild);
-            (await GetLevelsAsync()).ShouldAllBe(level => level == Release.Last.Level);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == release.Level);
 
             await ReplaceAsync(n1, ThisBuild);
             await WaitForCurrentLevelAsync();
@@ -83,7 +88,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     [Fact]
     public async Task A_release_below_the_level_neither_starts_on_its_data_nor_joins()
     {
-        var old = await Release.All.Last(release => release.Level < FeatureLevel.Current).BuildAsync();
+        var old = await Release.All.Last(release => release.Level == FeatureLevel.Initial).BuildAsync();
         var (n1, n3) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         await Cluster.StartAsync();
         await WaitForCurrentLevelAsync();
