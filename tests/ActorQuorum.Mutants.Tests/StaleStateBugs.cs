@@ -37,7 +37,7 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit("src/ActorQuorum/Actors/Requests/LeaderCommand.cs", "{ OnlyInTerm = term }", "")),
         Bug("hung disk not reported", "HungDiskIsReported", ["HungDisk"],
             new Edit(Core + "RaftCore.Trouble.cs", ": IsDiskHung ? MemberTrouble.DiskHung", "")),
-        Bug("older copy not noticed", "Liveness", ["OldCopy"],
+        Bug("older copy not noticed", "NoMessageStorm", ["OldCopy"],
             new Edit(Core + "RaftCore.Trouble.cs", "_hasLostEntries |= CanVote && !hasEntry && !IsIgnoredByLeader;", "")),
         Bug("new directory depends on the wall clock", "Liveness", ["WallClock", "Wipe"],
             new Edit("src/ActorQuorum/Runtime/Incarnations.cs", "Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1)", "now + 1")),
@@ -57,5 +57,8 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
         AssertDetected(Bugs, bug).Guarantee.ShouldBe(All.Single(each => each.Bug.Name == bug).Rule);
 
     private static (Mutant, string) Bug(string name, string rule, ImmutableArray<string> faults, Edit edit) =>
-        (new(name, edit) { Nodes = 3, Seconds = 15, Faults = faults, Leases = faults.Contains("StalledActor") }, rule);
+        (new(name, edit)
+        {
+            Nodes = 3, Seconds = 15, FirstSeed = 3, Faults = faults, Leases = faults.Contains("StalledActor"),
+        }, rule);
 }

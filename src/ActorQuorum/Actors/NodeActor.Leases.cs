@@ -61,8 +61,24 @@ internal sealed partial class NodeActor
     private void RecordLeaseTimes()
     {
         if (!KeepsLeases || Levels.Level < FeatureLevel.LeaseTimes || !_leaseTimes.IsReady(view.Core.AppliedIndex)) return;
-        if (_recorder.TakeCommand(_leases, context.Now, mayRecord: view.DiskSpace == DiskSpace.Enough) is { } command)
+        var mayRecord = _leases.Count > 0 && view.DiskSpace == DiskSpace.Enough && !HasSpaceAlarm;
+        if (_recorder.TakeCommand(_leases, context.Now, mayRecord) is { } command)
             context.Election.Tell(_leaseTimes.Send(command, view.Core.Term));
+    }
+
+    private void OnLeaseTimesRefused(Refused refused)
+    {
+        _leaseTimes.Refused(refused);
+        if (refused.RequestId == _leaseTimes.Id) _recorder.Refused(_leases);
+    }
+
+    private void NoteRevoke(ReadOnlyMemory<byte> command)
+    {
+        if (command.Span is [_, (byte)CommandKind.LeaseRevoke, ..] && Command.TryDecode(command, out _, out var message)
+            && LeaseFields.Read(message, out var fields) is null)
+        {
+            _leases.ExpectRevoke(fields.Id);
+        }
     }
 
     private void ExpireLeases()

@@ -100,7 +100,12 @@ internal sealed partial class NodeActor
         }
 
         if (!TryAdmitCommand(request) || (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;
-        if (request.Kind == RequestKind.Command) tally.Proposals++;
+        if (request.Kind == RequestKind.Command)
+        {
+            tally.Proposals++;
+            NoteRevoke(request.Payload);
+        }
+
         request.Stage = RequestStage.InCore;
         context.Election.Tell(request.Kind == RequestKind.Command
             ? new Propose(request.Id, request.Payload)
@@ -117,7 +122,7 @@ internal sealed partial class NodeActor
             OnExpiryRefused(refused);
             _compaction.Refused(refused);
             _alarm.Refused(refused);
-            _leaseTimes.Refused(refused);
+            OnLeaseTimesRefused(refused);
             Levels.Refused(refused);
             return;
         }

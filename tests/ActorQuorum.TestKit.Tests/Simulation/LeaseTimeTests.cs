@@ -66,6 +66,18 @@ public sealed class LeaseTimeTests
         solo.Leases.ShouldBe([Lease]);
     }
 
+    [Fact]
+    public void The_time_of_a_revoked_lease_does_not_reach_a_new_lease_with_its_id()
+    {
+        var cluster = StartWithLease();
+        var leader = cluster.Leader!;
+        foreach (var node in cluster.Nodes) node.Machine.HangDisk(TimeSpan.FromSeconds(1), isOnlyLog: true);
+        cluster.RevokeLease(leader, Lease);
+        Answer(cluster, cluster.GrantLease(leader, Lease, 2 * TtlSeconds));
+        cluster.RunUntilConverged();
+        leader.View.Index.Leases.Find(Lease)!.RemainingMilliseconds.ShouldBe(0);
+    }
+
     /// <summary>Every entry is soon covered by a snapshot, so a restart depends on the time in the snapshot.</summary>
     private static SimulatedCluster StartWithLease()
     {

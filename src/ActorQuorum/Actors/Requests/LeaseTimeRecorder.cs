@@ -18,6 +18,7 @@ internal sealed class LeaseTimeRecorder
 
     private readonly Queue<long> _idle = [];
     private readonly SortedSet<long> _renewed = [];
+    private List<LeaseTime> _proposed = [];
     private TimeSpan _leaderSince;
     private TimeSpan _lastSearch;
 
@@ -25,7 +26,7 @@ internal sealed class LeaseTimeRecorder
     {
         _idle.Clear();
         _renewed.Clear();
-        _leaderSince = _lastSearch = now;
+        (_proposed, _leaderSince, _lastSearch) = ([], now, now);
     }
 
     /// <summary>Queues the erasure of a lease's time. A waiting keep-alive repeats this call, so a refused command is retried.</summary>
@@ -49,12 +50,18 @@ internal sealed class LeaseTimeRecorder
         if (!mayRecord) _idle.Clear();
         else if (_idle.Count == 0) Search(clock, now);
         if (_renewed.Count == 0 && _idle.Count == 0) return null;
-        List<LeaseTime> times = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
+        var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
 
         // One command never erases and records the same lease, because a keep-alive could be answered between the two changes.
         if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
         else RecordIdle(clock, times, now);
         return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
+    }
+
+    /// <summary>The last command is not in the log, so keep-alives need not wait for it.</summary>
+    public void Refused(LeaseClock clock)
+    {
+        foreach (var time in _proposed) clock.CancelRecording(time.Id);
     }
 
     private void RecordIdle(LeaseClock clock, List<LeaseTime> times, TimeSpan now)

@@ -140,9 +140,22 @@ internal sealed class LeaseClock
         return new(id, (long)Math.Ceiling((lease.Deadline - now).TotalMilliseconds));
     }
 
+    /// <summary>Call this method only if the recording is definitely not in the log.</summary>
+    public void CancelRecording(long id)
+    {
+        if (_leases.TryGetValue(id, out var lease)) lease.IsBeingRecorded = false;
+    }
+
+    /// <summary>Stops recording a lease's time, because the record could reach a new lease with the same id.</summary>
+    public void ExpectRevoke(long id)
+    {
+        if (_leases.TryGetValue(id, out var lease)) lease.MayBeRevoked = true;
+    }
+
     /// <summary>Clients renew after a third of the TTL. A lease that this leader has renewed is therefore idle only after half.</summary>
     private static bool IsIdle(Countdown lease, TimeSpan now) =>
-        lease.TtlSeconds >= MinRecordedTtlSeconds && lease.Deadline > now && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);
+        lease is { TtlSeconds: >= MinRecordedTtlSeconds, MayBeRevoked: false } && lease.Deadline > now
+        && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);
 
     private void Start(Countdown lease, TimeSpan now)
     {
@@ -180,5 +193,7 @@ internal sealed class LeaseClock
 
         /// <summary>Whether this node has renewed the lease in its current term.</summary>
         public bool WasRenewed { get; set; }
+
+        public bool MayBeRevoked { get; set; }
     }
 }
