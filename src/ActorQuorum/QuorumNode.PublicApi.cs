@@ -137,7 +137,7 @@ public sealed partial class QuorumNode
         return new LeaderWork(work, GetLeaderWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
 
-    private TimeSpan GetLeaderWorkDelay() => LeaderDelay.For(Members.Count, _options.Election.Timeout);
+    private TimeSpan GetLeaderWorkDelay() => LeaderDelay.For(_instance.Actors.View.MostMembers, _options.Election.Timeout);
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

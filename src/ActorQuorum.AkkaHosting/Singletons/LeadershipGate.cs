@@ -19,7 +19,9 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
     private readonly HashSet<GatedQueue> _waiting = [];
     private long _openUntil = long.MinValue;
 
-    public override bool IsOpen => time.GetTimestamp() < Volatile.Read(ref _openUntil);
+    // A gate without a time limit closes when a second member is added.
+    public override bool IsOpen => Volatile.Read(ref _openUntil) is var until
+        && (until == long.MaxValue ? node.SuccessorWorkDelay == TimeSpan.Zero : time.GetTimestamp() < until);
 
     public override void WakeWhenOpen(GatedQueue queue)
     {

@@ -12,6 +12,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
 {
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
+    private volatile int _mostMembers;
     private bool _wasMember;
     private volatile CoreStatus _core = new(Role.Follower, 0, MemberId.None, 0, 0, 0, false);
     private volatile DiskSpace _diskSpace;
@@ -25,6 +26,12 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     public event Action? MembersChanged;
 
     private IReadOnlyList<MemberInfo> Members => _members ?? firstMembers;
+
+    /// <summary>
+    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
+    /// still be doing a leader's work.
+    /// </summary>
+    public int MostMembers => Math.Max(_mostMembers, Members.Count);
 
     /// <summary>The most recently published state of the Raft core.</summary>
     public CoreStatus Core
@@ -91,6 +98,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>Adopts the members of a committed configuration. Until the first commit, members come from the node's settings.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
+        _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = [.. configuration.Latest.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
 

@@ -78,7 +78,7 @@ internal sealed class NodeActors
         (tally.StateSizeBytes, tally.StateQuotaBytes) = (setup.Machine.SizeBytes, setup.QuotaBytes);
         if (setup.Roles is { } scripts)
             view.RoleChanged += change =>
-                scripts.ReportRole(view.RoleAt(change).InCluster(view.Status.Members.Count, setup.Election.Timeout));
+                scripts.ReportRole(view.RoleAt(change).InCluster(view.MostMembers, setup.Election.Timeout));
         var core = new RaftCore(setup.ToRaftOptions(), setup.Durable, context.Now);
         view.Core = CoreStatus.From(core);
         var pending = CreatePendingRequests(setup);
