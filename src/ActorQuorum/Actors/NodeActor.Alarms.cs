@@ -38,6 +38,7 @@ internal sealed partial class NodeActor
         _compaction.Restart(now.LastIndex);
         _alarm.Restart(now.LastIndex);
         _leaseTimes.Restart(now.LastIndex);
+        _areLeasesStarted = false;
         _shortages.Clear();
         _leaderSince = context.Now;
         RestartChecks();

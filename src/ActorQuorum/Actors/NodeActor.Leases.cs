@@ -30,12 +30,12 @@ internal sealed partial class NodeActor
     private readonly Dictionary<long, ImmutableArray<long>> _expiries = [];
     private long _lastExpiry;
 
-    /// <summary>The term in which this node has last restarted the timers of all leases.</summary>
-    private long _leaseTerm;
+    /// <summary>Whether this node has restarted the timers of all leases since its last election.</summary>
+    private bool _areLeasesStarted;
 
     private bool IsLeading => view.Core.Role == Role.Leader;
 
-    private bool KeepsLeases => IsLeading && _leaseTerm == view.Core.Term;
+    private bool KeepsLeases => IsLeading && _areLeasesStarted;
 
     private void OnLeasesChanged(LeaseChanges changes)
     {
@@ -51,7 +51,7 @@ internal sealed partial class NodeActor
     private void StartLeases()
     {
         if (!IsLeading || KeepsLeases || !_leaseTimes.IsReady(view.Core.AppliedIndex)) return;
-        _leaseTerm = view.Core.Term;
+        _areLeasesStarted = true;
         _expiries.Clear();
         _leases.Restart(context.Now);
         _recorder.Restart(context.Now);

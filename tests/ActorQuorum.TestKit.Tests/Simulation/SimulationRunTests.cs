@@ -161,8 +161,7 @@ public sealed class SimulationRunTests
             faults.UnionWith(run.Faults);
         }
 
-        // No bits flip in runs where a node can go solo.
-        faults.Count.ShouldBe(Nemesis.All.Length - 1);
+        faults.Count.ShouldBe(Nemesis.All.Length);
         coverage.Elections.ShouldBeGreaterThan(30);
         coverage.StepDowns.ShouldBeGreaterThan(0);
         coverage.Truncations.ShouldBeGreaterThan(0);

@@ -39,7 +39,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         newer.Peers.Send(newer.Heartbeat(older));
         older.Peers.Send(older.Heartbeat(newer));
         foreach (var member in new[] { newer, older }) await member.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
-        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id)).ShouldBe((1, 2));
+        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id)).ShouldBe((1, Features.FeatureLevel.Current));
 
         Volatile.Write(ref level, 2);
         newer.Peers.Send(newer.Heartbeat(older, round: 2));

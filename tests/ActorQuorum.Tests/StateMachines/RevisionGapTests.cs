@@ -1,4 +1,3 @@
-using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
@@ -22,7 +21,7 @@ public sealed class RevisionGapTests
     public RevisionGapTests()
     {
         _store.Watches.Run = action => action();
-        _store.RaiseLevel(1, FeatureLevel.Current);
+        _store.RaiseLevel(1, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         for (var i = 0; i < 3; i++) Put();
     }
 

@@ -42,6 +42,8 @@ public sealed class SimulatedDiskTests
         file.Flush();
         using (IFile tempFile = disk.Open("d/f.tmp", create: true))
             tempFile.Append([4, 5, 6]);
+        Should.Throw<SharingViolationException>(() => disk.Rename("d/f.tmp", "d/f"));
+        file.Dispose();
         disk.Rename("d/f.tmp", "d/f");
         disk.FlushDirectory("d");
 
