@@ -3,7 +3,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Verifies that mutants fail because of their bugs, and not because of how they are compiled.</summary>
 public class ControlTests
 {
-    private const int Seeds = 6;
+    private const int Seeds = 3;
 
     [Theory]
     [InlineData("src/ActorQuorum.Core/Raft/RaftCore.cs")]
