@@ -268,8 +268,9 @@ public sealed class SimulationRun
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", SettleSeconds);
-            Cluster.RunUntil(() => !Cluster.Members.Any(Cluster.IsOutdated), "every outdated directory is replaced", SettleSeconds);
-            Cluster.RunUntil(() => Cluster.Members.All(node => node.CanVote), "every node may vote again", SettleSeconds);
+            Cluster.RunUntil(
+                () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
+                "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);

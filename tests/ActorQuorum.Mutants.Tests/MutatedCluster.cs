@@ -25,9 +25,10 @@ internal sealed class MutatedCluster
         _mutant = mutant;
     }
 
-    /// <summary>Returns the failure from the first seed that fails, or null if all seeds pass.</summary>
+    /// <summary>Returns the failure from a seed that fails, or null if all seeds pass.</summary>
     public Finding? FindBug(int seeds)
     {
+        if (Shortcuts.Seeds.TryGetValue(_mutant.Name, out var known) && RunSeed(known) is { } quick) return quick;
         for (var seed = _mutant.FirstSeed; seed < _mutant.FirstSeed + (ulong)seeds; seed++)
             if (RunSeed(seed) is { } finding)
                 return finding;

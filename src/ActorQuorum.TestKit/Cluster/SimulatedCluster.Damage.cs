@@ -8,6 +8,9 @@ public sealed partial class SimulatedCluster
     private static readonly TimeSpan s_repairTime = TimeSpan.FromMilliseconds(100);
     private readonly SortedSet<string> _damagedKeys = new(StringComparer.Ordinal);
 
+    /// <summary>The number of nodes that have deleted their data, and have not started again yet.</summary>
+    internal int RepairsInProgress { get; private set; }
+
     /// <summary>Whether the members have different values because of flipped bits.</summary>
     internal bool HasDamage
     {
@@ -44,8 +47,10 @@ public sealed partial class SimulatedCluster
             FillDisk(node, long.MaxValue);
             if (node.IsDurable) Reset(node);
             Coverage.Repairs++;
+            RepairsInProgress++;
             _simulation.After(s_repairTime, () =>
             {
+                RepairsInProgress--;
                 if (!node.HasProcess && !node.IsOutOfService) Restart(node);
             });
         });
