@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>What an operator does to the disk of a stopped node.</content>
+/// <content>Applies an operator's changes to the disk of a stopped node.</content>
 public sealed partial class SimulatedNode
 {
     private int _era;

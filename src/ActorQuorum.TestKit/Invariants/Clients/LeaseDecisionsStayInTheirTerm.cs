@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Invariants.Clients;
 
 /// <summary>
-/// A leader logs an expiry or a remaining time only if the time of its current term justifies it. What it measured in an earlier term
+/// A leader logs an expiry or a remaining time only if the time of its current term justifies it. Time from an earlier term
 /// does not count, because another leader may have renewed the lease since. The rule holds even if no client did.
 /// </summary>
 internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : ClusterInvariant

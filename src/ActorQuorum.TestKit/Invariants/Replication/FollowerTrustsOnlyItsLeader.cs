@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Invariants.Replication;
 
 /// <summary>
 /// Raft §5.3: a follower considers an uncommitted entry verified only if the leader of its current term has sent that entry or a later one.
-/// What an earlier leader has verified does not count.
+/// Entries from an earlier leader do not count.
 /// </summary>
 internal sealed class FollowerTrustsOnlyItsLeader : ClusterInvariant
 {

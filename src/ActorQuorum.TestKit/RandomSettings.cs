@@ -1,0 +1,82 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core;
+
+namespace ActorQuorum.TestKit;
+
+/// <summary>Chooses the settings of a run's nodes from its seed.</summary>
+internal static class RandomSettings
+{
+    private const long MinSegmentBytes = 16 << 10;
+    private const int SegmentDoublings = 8;
+    private const long TinySegmentBytes = 1 << 10;
+    private const int SeedsPerTinySegments = 4;
+    private const int MaxSmallBytes = 500;
+    private const int MaxSmallWindow = 8;
+    private const long MinCatchUpRateBytes = 8 << 10;
+    private const int CatchUpRateDoublings = 8;
+    private const int MinEntries = 20;
+    private const int EntriesDoublings = 6;
+    private const int MaxTrailing = 60;
+    private const int SmallBatch = 20;
+    private const int HeldDoublings = 10;
+    private const int RateDoublings = 10;
+    private const int MinRevisions = 10;
+    private const int RevisionRange = 300;
+    private const int MinChunkBytes = 128;
+    private const int ChunkDoublings = 6;
+
+    /// <summary>
+    /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
+    /// message would hold the whole log of such a short run. Segments are small enough that most runs need several. Some are so
+    /// small that a truncation often reaches into an earlier segment. The catch-up rate is low enough to throttle followers.
+    /// </summary>
+    public static Func<NodeOptions, NodeOptions> ChooseLimits(ulong seed)
+    {
+        var random = new SplitMix64(seed ^ 0x51A1_1E57);
+        var segmentSizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings);
+        if (new SplitMix64(seed ^ 0x7157_5E65).Below(SeedsPerTinySegments) == 0) segmentSizeBytes = TinySegmentBytes;
+        var rateBytes = MinCatchUpRateBytes << (int)new SplitMix64(seed ^ 0xCA7C_0ADB).Below(CatchUpRateDoublings);
+        NodeOptions WithSegments(NodeOptions node) => node with
+        {
+            Log = node.Log with { SegmentSizeBytes = segmentSizeBytes }, Limits = node.Limits with { CatchUpRateBytes = rateBytes },
+        };
+        if (random.Below(2) == 0) return WithSegments;
+        var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);
+        var window = 1 + (int)random.Below(MaxSmallWindow);
+        var applyWindow = 1 + (int)random.Below(MaxSmallWindow);
+        return node => WithSegments(node) with
+        {
+            Limits = WithSegments(node).Limits with { AppendSizeBytes = sizeBytes, AppendWindow = window, ApplyWindow = applyWindow },
+        };
+    }
+
+    /// <summary>
+    /// Chooses random settings that make snapshots frequent. Often so few entries are retained that a node needs a snapshot after
+    /// a short outage. Sometimes the log is compacted again during the transfer, so that the node needs a second snapshot.
+    /// </summary>
+    public static SnapshotOptions ChooseSnapshots(ulong seed)
+    {
+        var random = new SplitMix64(seed ^ 0x5A4B_5407);
+        return new()
+        {
+            Entries = MinEntries << (int)random.Below(EntriesDoublings),
+            SizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings),
+            TrailingEntries = (int)random.Below(MaxTrailing),
+            RateBytes = MinSegmentBytes << (int)random.Below(RateDoublings),
+            ChunkSizeBytes = MinChunkBytes << (int)random.Below(ChunkDoublings),
+            HeldEntries = SmallBatch << (int)random.Below(HeldDoublings),
+        };
+    }
+
+    /// <summary>Chooses random settings for automatic compaction, or null to leave compaction to the clients.</summary>
+    public static CompactionOptions? ChooseCompaction(ulong seed)
+    {
+        var random = new SplitMix64(seed ^ 0xC03F_AC70);
+        return random.Below(3) switch
+        {
+            0 => null,
+            1 => new() { MaxAge = random.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)) },
+            _ => new() { MaxAge = null, MaxRevisions = MinRevisions + (int)random.Below(RevisionRange) },
+        };
+    }
+}
