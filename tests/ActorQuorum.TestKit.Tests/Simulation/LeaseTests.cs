@@ -12,7 +12,7 @@ public sealed class LeaseTests
     public void Leases_last_long_enough_under_all_faults()
     {
         var coverage = new CoverageCounts();
-        for (ulong seed = 1; seed <= 24; seed++)
+        for (ulong seed = 1; seed <= 40; seed++)
         {
             coverage.Add(new SimulationRun(new()
             {
