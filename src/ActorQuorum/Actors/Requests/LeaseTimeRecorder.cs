@@ -10,7 +10,7 @@ internal sealed class LeaseTimeRecorder
 {
     private const int LeasesPerCommand = 1000;
 
-    /// <summary>The pause between two searches for idle leases is this fraction of the time since the election.</summary>
+    /// <summary>The pause between two searches for idle leases is the time since the election, divided by this number.</summary>
     private const int PausesPerTenure = 4;
 
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);

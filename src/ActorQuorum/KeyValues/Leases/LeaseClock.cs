@@ -152,7 +152,7 @@ internal sealed class LeaseClock
         if (_leases.TryGetValue(id, out var lease)) lease.MayBeRevoked = true;
     }
 
-    /// <summary>Clients renew after a third of the TTL. A lease that this leader has renewed is therefore idle only after half.</summary>
+    /// <summary>Clients renew after a third of the TTL, so a renewed lease counts as idle only after half of its TTL.</summary>
     private static bool IsIdle(Countdown lease, TimeSpan now) =>
         lease is { TtlSeconds: >= MinRecordedTtlSeconds, MayBeRevoked: false } && lease.Deadline > now
         && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);
