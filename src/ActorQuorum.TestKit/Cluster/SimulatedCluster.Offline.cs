@@ -56,8 +56,9 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>Whether a node runs on a data directory that lacks acknowledged entries, or that the cluster does not accept.</summary>
-    internal bool IsOutdated(SimulatedNode node) => node.HasForgottenEntries
-        || _nodes.Exists(other => other.IsRunning && other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
+    /// <remarks>Only members are asked. A removed node keeps its last configuration, which the cluster no longer uses.</remarks>
+    internal bool IsOutdated(SimulatedNode node) =>
+        node.HasForgottenEntries || Members.Any(other => other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
 
     /// <summary>
     /// Clears a stopped node's log, term and vote and gives its data directory a new identity, as the <c>reset</c> command does.
