@@ -34,7 +34,7 @@ case $page in
     cp hocon-1 n4.conf
     steady_leader cluster.conf n4.conf
     one_node
-    start 'aq run' n4 follows
+    start 'aq run' n4 'follows|is the leader'
     eventually has_no_learner
     run 'member remove'
     aq member add n4=127.0.0.1:7104 --learner ;;
@@ -80,21 +80,21 @@ case $page in
     run 'aq status' leader
     stop n3
     rm -r data/n3
-    start n3.conf n3 follows
+    start n3.conf n3 'follows|is the leader'
     eventually can_write
     eventually aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
-    start n4.conf n4 follows
+    start n4.conf n4 'follows|is the leader'
     stop n3 n4
     rm -r data/n4
     eventually can_write
     eventually aq member remove n4
-    start n4.conf n4 follows
+    start n4.conf n4 'follows|is the leader'
     stop n1 n2 n4
     confirm 'aq recover'
     start 'aq recover' n1 'serving clients'
     eventually can_write
     confirm 'aq reset'
-    start 'aq run -c n2.conf' n2 'follows n1' ;;
+    start 'aq run -c n2.conf' n2 'follows n1|n1 is the leader' ;;
   docs/guides/run-a-job-on-one-node.md)
     start csharp-1 app 'a report of term' ;;
   docs/guides/run-a-script-on-the-leader.md)
@@ -129,7 +129,7 @@ case $page in
     for name in n1 n2 n3; do await cluster "$name serving clients"; done
     run 'aq cluster kill'
     replace cluster/n2.conf cluster/n3.conf
-    start 'aq run' n3 follows
+    start 'aq run' n3 'follows|is the leader'
     eventually can_write
     sed -n '/^\$ cat transfer.txt/,/^\$ aq/{/^\$/!p}' console-* >transfer.txt
     before 'aq watch'

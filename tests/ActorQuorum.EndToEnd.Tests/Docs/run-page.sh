@@ -33,7 +33,7 @@ stop() { for name; do kill -9 "${pids[$name]}"; wait "${pids[$name]}" 2>/dev/nul
 
 # Starts the given members of cluster.conf, and waits until they can serve requests.
 nodes() { for name; do spawn "$name" "aq run -c $name.conf"; done; ready "$@"; }
-ready() { for name; do await "$name" 'serving clients'; await "$name" 'follows|→ Leader'; done; }
+ready() { for name; do await "$name" 'serving clients'; await "$name" 'follows|is the leader|→ Leader'; done; }
 one_node() { sed -i '/n[23] {/d' cluster.conf; nodes n1; }
 
 # Runs the steps before the first one that contains the text.
