@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Hosting;
 using ActorQuorum.Remoting;
@@ -29,7 +29,7 @@ internal sealed class VotingEnvironment : IAsyncDisposable
     /// <summary>Completes on shutdown or on the first failure.</summary>
     public NodeLifetime Lifetime { get; } = new();
 
-    public ActorEnvironment Actors { get; }
+    public NodeContext Actors { get; }
 
     public IPeers Peers => _peers;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using ActorQuorum.Metrics;
+using ActorQuorum.Runtime;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Runtime;
@@ -15,7 +16,8 @@ public sealed partial class QuorumNode
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
 #pragma warning restore CA2213
 
-    private async Task<CommandResult> QueryExpensiveAsync(IStateView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    private async Task<CommandResult> QueryExpensiveAsync(
+        KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         try
         {
@@ -29,9 +31,6 @@ public sealed partial class QuorumNode
         }
     }
 
-    private async Task<bool> IsExpensiveAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken) =>
-        (await GetViewAsync(Consistency.Serializable, batches, cancellationToken).ConfigureAwait(false)).IsExpensiveWrite(command);
-
     private async Task<CommandResult> ProposeExpensiveAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         if (!await _expensiveWriteSlot.WaitAsync(_options.Limits.RequestTimeout, cancellationToken).ConfigureAwait(false))
@@ -39,7 +38,8 @@ public sealed partial class QuorumNode
         try
         {
             // The read also waits for committed commands whose callers have given up, so those commands cannot pile up in the log.
-            var view = await GetViewAsync(Consistency.Linearizable, null, cancellationToken).ConfigureAwait(false);
+            using var read = _instance.Ask(RequestKind.Query, Consistency.Linearizable, default, null, cancellationToken);
+            var view = (await read.Task.ConfigureAwait(false)).View!;
             if (await ExpensiveWork.RunOnNewThreadAsync(() => view.RefuseIfExcessive(command)).ConfigureAwait(false) is { } refusal)
                 return refusal;
             cancellationToken.ThrowIfCancellationRequested();
@@ -50,12 +50,6 @@ public sealed partial class QuorumNode
         {
             _expensiveWriteSlot.Release();
         }
-    }
-
-    private async Task<IStateView> GetViewAsync(Consistency consistency, AnswerBatches? batches, CancellationToken cancellationToken)
-    {
-        using var request = _instance.Ask(RequestKind.Query, consistency, default, batches, cancellationToken);
-        return (await request.Task.ConfigureAwait(false)).View!;
     }
 
     private QuorumException TooManyExpensiveRequests() =>

@@ -30,7 +30,7 @@ public sealed partial class QuorumNode : IBatchedNode
         ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
         using var permit = Admit(command, cancellationToken);
-        if (RequestCost.NeedsEstimate(command) && await IsExpensiveAsync(command, batches, cancellationToken).ConfigureAwait(false))
+        if (RequestCost.NeedsEstimate(command) && _instance.Actors.View.State.View.IsExpensiveWrite(command))
             return await ProposeExpensiveAsync(command, cancellationToken).ConfigureAwait(false);
         using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, batches, cancellationToken);
         return (await request.Task.ConfigureAwait(false)).Result!;
@@ -41,9 +41,22 @@ public sealed partial class QuorumNode : IBatchedNode
     {
         var kind = Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query;
         using var permit = Admit(query, cancellationToken);
-        using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
-        var answer = await request.Task.ConfigureAwait(false);
-        if (answer.View is not { } view) return answer.Result!;
+        KeyValueView? view = null;
+        if (kind == RequestKind.Query && consistency == Consistency.Serializable)
+        {
+            // Yield, because a program that reads in a loop would otherwise never return to its caller.
+            if (batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            _services.Tally.RecordSerializableRead();
+            view = _instance.TryRead();
+        }
+
+        if (view is null)
+        {
+            using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
+            var answer = await request.Task.ConfigureAwait(false);
+            if ((view = answer.View) is null) return answer.Result!;
+        }
+
         return view.IsExpensive(query)
             ? await QueryExpensiveAsync(view, query, cancellationToken).ConfigureAwait(false)
             : view.Query(query);

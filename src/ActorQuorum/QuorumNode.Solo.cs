@@ -1,8 +1,9 @@
 using System.Net.Sockets;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Processors;
+using ActorQuorum.Requests;
 using ActorQuorum.Roles;
 using Microsoft.Extensions.Logging;
 

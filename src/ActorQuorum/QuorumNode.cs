@@ -1,12 +1,13 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using ActorQuorum.Actors.Startup;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
 using ActorQuorum.Metrics;
 using ActorQuorum.Processors;
+using ActorQuorum.Requests;
 using ActorQuorum.Roles;
 using ActorQuorum.Runtime;
 using Microsoft.Extensions.Logging;

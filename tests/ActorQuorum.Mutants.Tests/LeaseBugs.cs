@@ -5,8 +5,8 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Node = "src/ActorQuorum/Actors/NodeActor.Leases.cs";
-    private const string Requests = "src/ActorQuorum/Actors/NodeActor.Requests.cs";
+    private const string Node = "src/ActorQuorum/Duties/Leases/LeaseKeeper.cs";
+    private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
     private const string Clock = "src/ActorQuorum/KeyValues/Leases/LeaseClock.cs";
     private const string Store = "src/ActorQuorum/KeyValues/KeyValueStore.Leases.cs";
 
@@ -15,8 +15,8 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("new leader keeps the old deadlines", new Edit(Node, "_leases.Restart(context.Now);", "")),
         Bug("keep-alive answered before the leadership is confirmed",
             new Edit(Requests,
-                "|| (request.Kind == RequestKind.Lease && !PrepareLease(request))) return;",
-                ") return; if (request.Kind == RequestKind.Lease) { AnswerLease(request); return; }"))
+                "request.Stage = RequestStage.InCore;",
+                "request.Stage = RequestStage.InCore; if (request.Kind == RequestKind.Lease) { Answer(request); return; }"))
             with { Faults = ["Partition", "Pause"] },
         Bug("lease renewed after its expiry was proposed",
             new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),

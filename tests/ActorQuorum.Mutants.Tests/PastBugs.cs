@@ -23,13 +23,13 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.
         new("state check ends before a small state is hashed",
-            new Edit("src/ActorQuorum/Actors/Snapshots/SnapshotActor.Hashing.cs", "Spend(sizeBytes)", "Spend(PieceBytes)"),
-            new Edit("src/ActorQuorum/Actors/Checks/StateCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
+            new Edit("src/ActorQuorum/Actors/Snapshots/StateHasher.cs", "Spend(sizeBytes)", "Spend(SnapshotDisk.PieceBytes)"),
+            new Edit("src/ActorQuorum/Duties/Alarms/StateCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
         {
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],
         },
         new("request numbers reused after a restart",
-            new Edit("src/ActorQuorum/Actors/Requests/PendingRequests.cs", "(long)(seed >> UnusedIdBits)", "0"))
+            new Edit("src/ActorQuorum/Requests/PendingRequests.cs", "node.FirstNumber", "0"))
         {
             Nodes = 3, Seconds = 15, Faults = ["Crash"],
         },

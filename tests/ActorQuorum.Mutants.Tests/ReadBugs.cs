@@ -7,9 +7,8 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Reads = "src/ActorQuorum.Core/Raft/RaftCore.Reads.cs";
-    private const string Storage = "src/ActorQuorum/Actors/Storage/StorageActor.cs";
-    private const string Pending = "src/ActorQuorum/Actors/Requests/PendingRequests.cs";
-    private const string Requests = "src/ActorQuorum/Actors/NodeActor.Requests.cs";
+    private const string Waiters = "src/ActorQuorum/Requests/IndexWaiters.cs";
+    private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -26,30 +25,25 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Reads, "if (_log.TermAt(CommitIndex) != Term) return;", "")),
         new("command with an unknown outcome retried",
             new Edit(Requests,
-                "if (request.IsQuery) _pending.Defer(request); else Fail(",
-                "if (request.Kind >= 0) _pending.Defer(request); else Fail(")),
+                "if (request.IsQuery) pending.Defer(request); else pending.Fail(",
+                "if (request.Kind >= 0) pending.Defer(request); else pending.Fail(")),
         new Mutant("read confirmed by an older round",
             new Edit(Reads, "BroadcastHeartbeat(); _readRound = _round;", "_readRound = _round; BroadcastHeartbeat();"))
             with { Faults = ["Partition", "Pause", "Delay"] },
         new("forwarded read served without a confirmation",
             new Edit(Requests,
-                "if (request.Kind == RequestKind.Query && request.Consistency == Consistency.Serializable)",
-                "if (request.Kind == RequestKind.Query && (request.IsForwarded || view.Core.Leader == self))")),
+                "if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })",
+                "if (request.Kind == RequestKind.Query && (_leader == node.Self && !request.IsForwarded))")),
         new("read does not wait for apply",
-            new Edit(Storage,
-                "if (request.Index <= _appliedIndex) SendView(request); else _waitingViews.Enqueue(request, request.Index);",
-                "SendView(request);")),
+            new Edit(Requests, "Math.Max(reply.ReadIndex, reply.AppliedIndex)", "reply.AppliedIndex")),
+        new("follower answers a write before it has applied it",
+            new Edit(Requests, "Math.Max(reply.ReadIndex, reply.AppliedIndex)", "reply.ReadIndex")),
         new("read uses the applied index instead of the commit index",
             new Edit(Reads, "= (CommitIndex, _now, false);", "= (AppliedIndex, _now, false);")),
         new("command matched to its result by index, ignoring the term",
-            new Edit(Pending,
-                "!_byPosition.TryGetValue((index, term), out var request)",
-                "_byPosition.FirstOrDefault(p => p.Key.Index == index).Value is not { } request")),
+            new Edit(Waiters, "term == applied.Term ?", "result is not null ?")),
         new("replaced command reported as applied",
-            new Edit(Requests,
-                "tally.ProposalSeconds, context.Now)) Requeue(request);",
-                "tally.ProposalSeconds, context.Now)) if (commands[^1].Result is { } result && _pending.Remove(request)) "
-                + "request.ReplyTo.Answer(result);")),
+            new Edit(Waiters, "new(id, WaitEnd.Replaced, index)", "new(id, WaitEnd.Applied, index, new(0, null, 1, default))")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -5,15 +5,16 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class SnapshotBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Storage = "src/ActorQuorum/Actors/Storage/StorageActor.Snapshots.cs";
+    private const string Storage = "src/ActorQuorum/Actors/Storage/SnapshotTrigger.cs";
+    private const string Applier = "src/ActorQuorum/Actors/Storage/EntryApplier.cs";
     private const string Reader = "src/ActorQuorum/Snapshots/SnapshotReader.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("snapshot index lags behind its contents",
             new Edit(Storage,
-                "new TakeSnapshot(machine.Capture(), _metadata)",
-                "new TakeSnapshot(machine.Capture(), _metadata with { Index = _metadata.Index - 1 })")),
+                "new TakeSnapshot(node.Store.Capture(), _metadata)",
+                "new TakeSnapshot(node.Store.Capture(), _metadata with { Index = _metadata.Index - 1 })")),
         Bug("snapshot records the first configuration instead of the latest",
             new Edit("src/ActorQuorum.Core/Raft/Log/SnapshotMetadata.cs",
                 "membership = Membership.Decode(entry.Payload.Span);",
@@ -23,7 +24,7 @@ public sealed class SnapshotBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Reader, "throw Damaged($\"the checksum of {what} does not match\"); _crc = crc;", "{ } _crc = crc;"),
             new Edit(Reader, "throw Damaged(\"its SHA-256 does not match\");", "return;"))
             with { Faults = ["Wipe", "Reset", "Partition"] },
-        Bug("installed snapshot does not replace the state", new Edit(Storage, "install.Restore.Install();", "")),
+        Bug("installed snapshot does not replace the state", new Edit(Applier, "install.Restore.Install();", "")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

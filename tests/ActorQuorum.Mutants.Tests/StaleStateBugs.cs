@@ -6,6 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that trust something outdated. Each must be found by the invariant for its rule, and not by a rare consequence.</summary>
 public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
 {
+    private const string Duties = "src/ActorQuorum/Duties/DutyContext.cs";
     private const string Core = "src/ActorQuorum.Core/Raft/";
     private const string Snapshots = Core + "RaftCore.Snapshots.cs";
     private const string Elections = Core + "RaftCore.Elections.cs";
@@ -32,9 +33,9 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("new directory keeps a vote in the term that accepts it", "OneVotePerMember", ["Wipe"],
             new Edit(Identity, "Vote = Vote.IsNone ? Leader : Vote,", "")),
         Bug("expiry logged in a later term", "LeaseDecisionsStayInTheirTerm", ["StalledActor"],
-            new Edit("src/ActorQuorum/Actors/NodeActor.Leases.cs", "{ OnlyInTerm = view.Core.Term }", "")),
+            new Edit(Duties, "OnlyInTerm = Core.Term", "OnlyInTerm = payload.Span is [_, 14, ..] ? Core.Term : 0")),
         Bug("remaining time logged in a later term", "LeaseDecisionsStayInTheirTerm", ["StalledActor"],
-            new Edit("src/ActorQuorum/Actors/Requests/LeaderCommand.cs", "{ OnlyInTerm = term }", "")),
+            new Edit(Duties, "OnlyInTerm = Core.Term", "OnlyInTerm = payload.Span is [_, 14, ..] ? 0 : Core.Term")),
         Bug("hung disk not reported", "HungDiskIsReported", ["HungDisk"],
             new Edit(Core + "RaftCore.Trouble.cs", ": IsDiskHung ? MemberTrouble.DiskHung", "")),
         Bug("older copy not noticed", "NoMessageStorm", ["OldCopy"],

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using ActorQuorum.Log;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Mutants.Tests;
 
 public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Actor = "src/ActorQuorum/Actors/Storage/StorageActor.cs";
+    private const string Actor = "src/ActorQuorum/Actors/Storage/LogWriter.cs";
     private const string Record = "src/ActorQuorum/Log/Record.cs";
     private const string Recovery = "src/ActorQuorum/Log/LogRecovery.cs";
     private const string Segment = "src/ActorQuorum/Log/SegmentFile.cs";
@@ -14,7 +15,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         new("batch reported as durable without a flush",
-            new Edit(Actor, "log.Write(_writing), Flush,", "log.Write(_writing), static () => { },")),
+            new Edit(Actor, "Log.Write(_writing), Flush,", "Log.Write(_writing), static () => { },")),
         new("flush does not reach the disk", new Edit(Log, "_file.Flush(); _syncedBytes", "_syncedBytes")),
         new("torn tail accepted",
             new Edit(Record,
@@ -24,7 +25,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
         new("damage to durable records mistaken for a torn tail",
             new Edit(Recovery, "if (Math.Max(SyncedBytes, mark) > end)", "if (mark < 0)")),
         new("no sync mark after the last batch of an idle log",
-            new Edit(Actor, "disk.Run(log.WriteSyncMark, Flush,", "disk.Run(static () => { }, Flush,"))
+            new Edit(Actor, "_disk.Run(node.Log.WriteSyncMark, Flush,", "_disk.Run(static () => { }, Flush,"))
         {
             Nodes = 3, Faults = ["DamageLog", "Partition"],
         },

@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Rollout = "src/ActorQuorum/Actors/Upgrades/LevelRollout.cs";
+    private const string Rollout = "src/ActorQuorum/Duties/Upgrades/LevelRollout.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -14,7 +14,7 @@ public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("level raised without an older member",
             new Edit(Rollout, "supported ?? FeatureLevel.Initial", "supported is null ? FeatureLevel.Initial : level")),
         Bug("new command logged before the level has risen",
-            new Edit(Rollout, "GetLevel(command) <= machine.Level", "GetLevel(command) <= machine.Commands.SupportedLevel")),
+            new Edit(Rollout, "needed <= Level ?", "needed <= _commands.SupportedLevel ?")),
         Bug("level lost when a snapshot is restored",
             new Edit("src/ActorQuorum/KeyValues/KeyValueStore.cs", "(auth, alarms, level)", "(auth, alarms, _level)")),
     ];

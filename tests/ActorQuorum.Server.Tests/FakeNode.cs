@@ -4,6 +4,9 @@ using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Remoting;
+using ActorQuorum.Requests;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Etcd;
 
 namespace ActorQuorum.Server.Tests;
@@ -84,7 +87,7 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
                     LastIndex = _index + 2,
                     CommitIndex = _index + 1,
                     AppliedIndex = _index,
-                    Revision = ((KeyValueView)_store.View).Revision,
+                    Revision = _store.View.Revision,
                     LogSizeBytes = 12_345, StateSizeBytes = 12_345,
                     CanVote = CanVote, Trouble = Trouble,
                 };

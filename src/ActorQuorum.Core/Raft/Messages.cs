@@ -64,6 +64,9 @@ internal sealed record Heartbeat(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation, long CommitIndex, long Round)
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
+    /// <summary>The round of a heartbeat that only reports a new commit index, and needs no reply.</summary>
+    public const long CommitNotice = 0;
+
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
     public long Session { get; init; }
 

@@ -37,6 +37,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public long NextIndex { get; private set; } = nextIndex;
 
+    /// <summary>The commit index that the follower learns from the last message to it.</summary>
+    public long SentCommitIndex { get; set; }
+
     /// <summary>Whether the leader is still searching for the point where the logs match, one message at a time.</summary>
     public bool IsProbing { get; private set; } = true;
 
@@ -88,7 +91,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Incarnation = incarnation;
         if (isFirstAnswer) return;
         CanVote = false;
-        MatchIndex = 0;
+        MatchIndex = SentCommitIndex = 0;
         NextIndex = lastIndex + 1;
         ConfirmedRound = 0;
         IsSnapshotting = IsCatchingUp = false;

@@ -13,6 +13,17 @@ internal sealed partial class RaftCore
         if (index > CommitIndex && _log.TermAt(index) == Term) Commit(index);
     }
 
+    /// <summary>
+    /// Tells followers of a commit at once, instead of with the next heartbeat (Raft §5.3). A follower with entries in flight is told when
+    /// it acknowledges them, so under load the commit index travels with the next entries.
+    /// </summary>
+    private void SendCommitNotices()
+    {
+        foreach (var follower in _followers)
+            if (follower is { IsProbing: false, InFlightCount: 0 } && Math.Min(CommitIndex, follower.MatchIndex) > follower.SentCommitIndex)
+                SendHeartbeat(follower, Heartbeat.CommitNotice);
+    }
+
     /// <summary>Returns a member's match index. For the leader itself, only durable entries count.</summary>
     private long GetMatchIndex(MemberId id)
     {

@@ -67,13 +67,13 @@ internal sealed partial class RaftCore
     {
         _heartbeatDeadline = _now + _options.Heartbeat;
         _round++;
-        foreach (var follower in _followers) SendHeartbeat(follower);
+        foreach (var follower in _followers) SendHeartbeat(follower, _round);
     }
 
-    private void SendHeartbeat(Progress follower)
+    private void SendHeartbeat(Progress follower, long round)
     {
-        var commitIndex = Math.Min(CommitIndex, follower.MatchIndex);
-        Send(new Heartbeat(_options.Group, Self, follower.Id, Term, _options.Incarnation, commitIndex, _round)
+        var commitIndex = follower.SentCommitIndex = Math.Min(CommitIndex, follower.MatchIndex);
+        Send(new Heartbeat(_options.Group, Self, follower.Id, Term, _options.Incarnation, commitIndex, round)
         {
             Session = follower.Session,
             Founding = Fingerprint,
@@ -99,7 +99,7 @@ internal sealed partial class RaftCore
 
         // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log (row RP-9).
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
-        AnswerHeartbeat(heartbeat, heartbeat.Round);
+        if (heartbeat.Round != Heartbeat.CommitNotice) AnswerHeartbeat(heartbeat, heartbeat.Round);
     }
 
     private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>

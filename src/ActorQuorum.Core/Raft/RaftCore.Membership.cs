@@ -206,7 +206,7 @@ internal sealed partial class RaftCore
         {
             if (follower.RemovalIndex == 0) continue;
             var hasRemovalEntry = follower.MatchIndex >= follower.RemovalIndex && CommitIndex >= follower.RemovalIndex;
-            if (hasRemovalEntry) SendHeartbeat(follower);
+            if (hasRemovalEntry) SendHeartbeat(follower, Heartbeat.CommitNotice);
             if (hasRemovalEntry || _now >= follower.RemovalDeadline) _followers = [.. _followers.Where(other => other != follower)];
         }
     }

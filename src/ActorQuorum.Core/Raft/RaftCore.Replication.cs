@@ -59,6 +59,7 @@ internal sealed partial class RaftCore
     {
         var previous = follower.NextIndex - 1;
         CountCatchUp(follower, entries.AsSpan());
+        if (!follower.IsProbing) follower.SentCommitIndex = Math.Min(CommitIndex, previous + entries.Length);
         Send(new AppendEntries(
             _options.Group, Self, follower.Id, Term, _options.Incarnation, previous, _log.TermAt(previous), entries, CommitIndex)
         {

@@ -110,6 +110,7 @@ internal sealed partial class RaftCore
         // Drop removed members before SendAppends, so that nothing more is sent to them.
         RemoveDeparted();
         SendAppends();
+        SendCommitNotices();
         SendAcknowledgement();
         CollectPersist();
         CollectApply();

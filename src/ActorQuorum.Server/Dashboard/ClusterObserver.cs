@@ -1,4 +1,6 @@
-using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Features;
 using ActorQuorum.Metrics;
 using ActorQuorum.Server.Dashboard.Wire;
 

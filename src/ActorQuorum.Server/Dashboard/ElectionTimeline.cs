@@ -1,4 +1,5 @@
-using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Log;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;

@@ -1,5 +1,6 @@
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Server.Dashboard;
 

@@ -1,5 +1,7 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Requests;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 

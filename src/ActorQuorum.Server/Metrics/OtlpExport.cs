@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Metrics;
+using ActorQuorum.Runtime;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;

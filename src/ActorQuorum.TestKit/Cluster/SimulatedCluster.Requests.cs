@@ -79,7 +79,10 @@ public sealed partial class SimulatedCluster
         // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
         // has its own revisions.
         var latest = node.OriginalNode is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
-        var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0);
+        var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
+        {
+            IsWrite = kind == RequestKind.Command,
+        };
         _requests.Add(request);
         if (node.IsRunning) node.Actors!.Submit(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), request.ReplyTo));
         return request;

@@ -38,6 +38,14 @@ public sealed partial class SimulatedNode
         (_era, _forgottenIndex, IsOnOldCopy) = (_era + 1, 0, false);
     }
 
+    private void ReplaceDirectory(ulong knownIncarnation)
+    {
+        if (!HasForgottenEntries && Incarnation >= Machine.HighestIncarnation)
+            throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{Name} gives up an intact data directory");
+        Machine.KnownIncarnation = knownIncarnation;
+        RepairRequested?.Invoke(this);
+    }
+
     internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State);
 
     internal void RestoreCopy(DirectoryCopy copy)

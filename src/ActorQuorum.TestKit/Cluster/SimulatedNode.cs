@@ -1,10 +1,13 @@
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+using ActorQuorum.Requests;
 using ActorQuorum.Runtime;
 using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
@@ -113,7 +116,7 @@ public sealed partial class SimulatedNode
 
     internal IEnumerable<ActiveAlarm> Alarms => Store.Alarms.Raised;
 
-    internal KeyValueView View => (KeyValueView)Store.View;
+    internal KeyValueView View => Store.View;
 
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
@@ -212,19 +215,29 @@ public sealed partial class SimulatedNode
         var log = new RecordedLog(storage.Log, storage.Durable, () => _simulation.Now);
         var peers = new SimulatedPeers(
             _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
-            () => Actors is { View.Core: { CanVote: false } or { Leader.IsNone: true } });
+            () => Actors?.View.MayNotKnowItsLeader == true);
         var previousLog = RecordedLog;
         (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
-        var setup = new SimulatedSetup(this, _options, storage, store);
-        Actors = NodeActors.Start(
-            process.CreateEnvironment(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)),
-            setup.ForActors(peers, _simulation.Random.Next(), _logger));
+        var setup = new NodeSetup(_options, Identity, storage, store, peers, _ => _logger)
+        {
+            Seed = _simulation.Random.Next(),
+            Log = log,
+            Disk = new(Disk, _options.DataDirectory, _options.Log.ReserveBytes, process.Clock) { Period = TimeSpan.Zero },
+            Repair = () => RepairRequested?.Invoke(this),
+            ReplaceDirectory = ReplaceDirectory,
+        };
+        Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
-        _network.Connect(new(Number, setup.ForPeers(_simulation.Random.Next()), Actors, peers.IsPeer, process, _invariants));
+        var identity = new PeerOptions
+        {
+            ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
+            Contact = new(Name, Name, 1, 0), SupportedLevel = store.Commands.SupportedLevel, ClusterLevel = () => store.Level,
+        };
+        _network.Connect(new(Number, identity, Actors.Context, peers.IsPeer, process, _invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>

@@ -1,7 +1,7 @@
-using ActorQuorum.Actors.Requests;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Requests;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -23,6 +23,8 @@ public sealed class SimulatedRequest
         _receiver = node.IsRunning ? node.Actors : null;
         _payload = payload;
     }
+
+    internal bool IsWrite { get; init; }
 
     internal Action? Completed { get; set; }
 
@@ -64,6 +66,8 @@ public sealed class SimulatedRequest
                 $"{_node.Name} answers at revision {result.Revision}, but revision {_minRevision} was applied before the request");
         }
 
+        if (IsWrite && result.Revision > _receiver!.View.State.View.Revision)
+            throw new GuaranteeViolationException("AppliedBeforeAnswer", $"{_node.Name} answers a write that it has not applied yet");
         _result = result;
         Completed?.Invoke();
     }
@@ -80,7 +84,7 @@ public sealed class SimulatedRequest
     {
         public void Answer(CommandResult result) => request.Answer(result);
 
-        public void AnswerFrom(IStateView view) => request.Answer(view.Query(request._payload));
+        public void AnswerFrom(KeyValueView view) => request.Answer(view.Query(request._payload));
 
         public void Fail(QuorumError error, string message) => request.Fail(error, message);
     }

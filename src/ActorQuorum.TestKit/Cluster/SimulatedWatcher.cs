@@ -1,8 +1,9 @@
 using System.Text;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Runtime;
 using ActorQuorum.TestKit.Invariants.Clients;
 
 namespace ActorQuorum.TestKit.Cluster;

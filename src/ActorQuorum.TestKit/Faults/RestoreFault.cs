@@ -1,5 +1,7 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;

@@ -14,13 +14,13 @@ internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 ran
     public void Begin(SimulatedNode node, TimeSpan duration)
     {
         if (!node.IsRunning) return;
-        var actors = node.Actors!;
+        var actors = node.Actors!.Context;
         var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Snapshots, _ => actors.Node };
         cluster.TraceFault($"the actor {actor.Path.Name} of {node.Name} stalls for {duration.TotalMilliseconds:F0} ms");
         cluster.Invariants.Recorder?.FaultInjected("stalled-actor", node);
         node.Machine.Clock.Process!.Stall(actor.Path, duration);
         if (node.Role != Role.Leader) return;
         after(duration / 4, () => actors.Election.Tell(HandOver.Instance));
-        after(duration * 3 / 4, () => cluster.Leader?.Actors!.Election.Tell(new HandOver(node.Id)));
+        after(duration * 3 / 4, () => cluster.Leader?.Actors!.HandOver(node.Id));
     }
 }

@@ -1,4 +1,4 @@
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Invariants;
@@ -13,7 +13,7 @@ namespace ActorQuorum.TestKit.Network;
 /// belongs to, regardless of what its messages claim.
 /// </summary>
 internal sealed class NetworkEndpoint(
-    long number, PeerOptions identity, NodeActors actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
+    long number, PeerOptions identity, NodeContext actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
 {
     private readonly Dictionary<NetworkEndpoint, bool> _admitted = [];
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Processes;

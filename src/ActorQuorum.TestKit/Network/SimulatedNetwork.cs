@@ -1,3 +1,4 @@
+using ActorQuorum.Actors;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Processes;

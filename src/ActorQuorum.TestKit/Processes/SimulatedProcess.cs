@@ -1,5 +1,6 @@
 using System.Runtime.Loader;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
+using ActorQuorum.Hosting;
 using ActorQuorum.TestKit.Actors;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -109,7 +110,7 @@ internal sealed class SimulatedProcess
     private static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
-    public ActorEnvironment CreateEnvironment(int turnLimit, Func<string, DiskLatency> latency) =>
+    public NodeContext CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
         new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
         {
             LimitTurn = waiting =>
@@ -126,8 +127,8 @@ internal sealed class SimulatedProcess
     /// <summary>Terminates the process between two steps, like kill -9.</summary>
     public void Crash() => Lifetime.End();
 
-    /// <summary>Suspends the process. Messages and timers are deferred until it resumes.</summary>
-    public void Pause(TimeSpan duration) => _pausedUntil = _simulation.Now + duration;
+    /// <summary>Suspends the process. Messages and timers are deferred until it resumes, so no pause can be cut short.</summary>
+    public void Pause(TimeSpan duration) => _pausedUntil = new(Math.Max(_pausedUntil.Ticks, (_simulation.Now + duration).Ticks));
 
     /// <summary>Suspends one actor. The other actors keep running.</summary>
     public void Stall(ActorPath actor, TimeSpan duration) => _stall = (actor, _simulation.Now + duration);

@@ -1,7 +1,8 @@
 using System.Globalization;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.Voting.Actors;
@@ -102,7 +103,7 @@ internal sealed class SimulatedVoter
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
         var endpoint = new VotingEndpoint(Number, self, ClusterId, process, _network);
         var discovery = new NodeDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
-        var actors = Actors = endpoint.Actors = VotingActors.Start(CreateEnvironment(process), new()
+        var actors = Actors = endpoint.Actors = VotingActors.Start(CreateContext(process), new()
         {
             Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
@@ -136,20 +137,19 @@ internal sealed class SimulatedVoter
             + $"others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
     /// <summary>
-    /// Creates an environment that also checks the invariants before each batch of messages, because one step can handle several
+    /// Creates a context that also checks the invariants before each batch of messages, because one step can handle several
     /// batches.
     /// </summary>
-    private ActorEnvironment CreateEnvironment(SimulatedProcess process)
+    private NodeContext CreateContext(SimulatedProcess process)
     {
-        var environment = process.CreateEnvironment(TurnMessages, _ => DiskLatency);
-        return environment with
+        var context = process.CreateContext(TurnMessages, _ => DiskLatency);
+        var limitTurn = context.LimitTurn!;
+        context.LimitTurn = waiting =>
         {
-            LimitTurn = waiting =>
-            {
-                _stepped(this);
-                return environment.LimitTurn!(waiting);
-            },
+            _stepped(this);
+            return limitTurn(waiting);
         };
+        return context;
     }
 
     /// <summary>Terminates the process after the current step, so that the node's last messages are still sent.</summary>

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Hosting;
 using ActorQuorum.Voting.Epochs;
@@ -12,8 +11,9 @@ namespace ActorQuorum.Voting.Actors;
 /// newest is written next, because it supersedes the others.
 /// </summary>
 internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit)
-    : TurnActor(context.Environment, turnLimit)
+    : TurnActor(context, turnLimit)
 {
+    private readonly NodeContext _context = context;
     private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;
     private Action? _onStopped;
@@ -46,12 +46,12 @@ internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskT
     private void Write(PersistEpoch persist)
     {
         (_pendingWrite, _isDiskBusy) = (null, true);
-        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => context.Storage.Tell(new EpochSaved(persist.Sequence)));
+        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => _context.Storage.Tell(new EpochSaved(persist.Sequence)));
     }
 
     private void OnSaved(long sequence)
     {
         _isDiskBusy = false;
-        context.Election.Tell(new EpochDurable(sequence));
+        _context.Election.Tell(new EpochDurable(sequence));
     }
 }

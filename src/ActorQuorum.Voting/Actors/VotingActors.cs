@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Files;
@@ -32,25 +31,24 @@ internal sealed class VotingActors
     public IActorRef Election => _context.Election;
 
     /// <summary>Starts the actors. The caller starts the discovery and the connections afterwards.</summary>
-    public static VotingActors Start(ActorEnvironment environment, VotingSetup setup)
+    public static VotingActors Start(NodeContext context, VotingSetup setup)
     {
-        var context = new NodeContext(environment, static () => DiskSpace.Enough);
         var options = setup.Options.Validate();
         var core = new VotingCore(options, setup.Epochs.Current, context.Now);
         var view = new VotingView(options.Self);
         var votingScripts = new VotingScripts();
         if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(votingScripts.ToScriptRole(change));
         var schedule = new AnnouncementSchedule(setup.FirstPause, setup.MaxPause, options.Seed);
-        var log = new VotingLog(setup.Logger, options.Self.Name, new(environment.Time, VotingPeers.WarningPeriod));
-        var disk = environment.StartDisk("disk");
+        var log = new VotingLog(setup.Logger, options.Self.Name, new(context.Time, VotingPeers.WarningPeriod));
+        var disk = context.StartDisk("disk");
         var turn = setup.TurnMessages;
-        context.Node = environment.Start("node", () => new VotingNodeActor(context, view, setup.Discovery, schedule, setup.Stopped, turn));
-        context.Storage = environment.Start("storage", () => new EpochActor(context, setup.Epochs, disk, turn));
-        context.Election = environment.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turn));
-        context.Clock = environment.Start("clock", () => new ClockActor(context));
+        context.Node = context.Start("node", () => new VotingNodeActor(context, view, setup.Discovery, schedule, setup.Stopped, turn));
+        context.Storage = context.Start("storage", () => new EpochActor(context, setup.Epochs, disk, turn));
+        context.Election = context.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turn));
+        context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // No actor sends a message before the first tick, so start the timer only after all actor references are set.
-        var timer = environment.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
+        var timer = context.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
         return new(context, view, timer) { Core = core };
     }
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
@@ -14,8 +13,9 @@ namespace ActorQuorum.Voting.Actors;
 /// actor, because the core must learn of a peer before it handles that peer's first message.
 /// </summary>
 internal sealed class VotingElectionActor(NodeContext context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
-    : TurnActor(context.Environment, turnLimit)
+    : TurnActor(context, turnLimit)
 {
+    private readonly NodeContext _context = context;
     private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 
     protected override void Handle(object message)
@@ -34,7 +34,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
     protected override void EndTurn()
     {
         var effects = core.EndTurn();
-        if (effects.Persist is { } persist) context.Storage.Tell(new SaveEpoch(persist));
+        if (effects.Persist is { } persist) _context.Storage.Tell(new SaveEpoch(persist));
 
         // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);
@@ -43,7 +43,7 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
         if (effects.Stop is { } stop)
         {
             log.Write(stop);
-            context.Node.Tell(new ElectionEnded(stop));
+            _context.Node.Tell(new ElectionEnded(stop));
         }
 
         core.BeginTurn();
@@ -55,11 +55,11 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
         return new(unknown.Peer, unknown.Address.Name, host, port, unknown.BirthMs);
     }
 
-    private void Step(VotingInput input) => core.Step(context.Now, input);
+    private void Step(VotingInput input) => core.Step(_context.Now, input);
 
     private void OnTick()
     {
-        context.Clock.Tell(ClockMessage.ElectionTicked);
+        _context.Clock.Tell(ClockMessage.ElectionTicked);
         Step(VotingTick.Instance);
     }
 
@@ -85,6 +85,6 @@ internal sealed class VotingElectionActor(NodeContext context, VotingCore core, 
     {
         view.Update(votingEvent);
         log.Write(votingEvent);
-        if (votingEvent is MemberLost) context.Node.Tell(AnnounceSoon.Instance);
+        if (votingEvent is MemberLost) _context.Node.Tell(AnnounceSoon.Instance);
     }
 }

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Voting.Discovery;
@@ -11,15 +10,17 @@ namespace ActorQuorum.Voting.Actors;
 internal sealed class VotingNodeActor(
     NodeContext context, VotingView view, NodeDiscovery? discovery, AnnouncementSchedule schedule,
     Action<VotingStop> stopped, int turnLimit)
-    : TurnActor(context.Environment, turnLimit)
+    : TurnActor(context, turnLimit)
 {
+    private readonly NodeContext _context = context;
+
     protected override void Handle(object message)
     {
         switch (message)
         {
             case NodeTick: OnTick(); break;
             case NodeFound(var member): OnFound(member); break;
-            case AnnounceSoon: schedule.ResetBackoff(context.Now); break;
+            case AnnounceSoon: schedule.ResetBackoff(_context.Now); break;
             case ElectionEnded(var stop): stopped(stop); break;
             default: Unhandled(message); break;
         }
@@ -27,13 +28,13 @@ internal sealed class VotingNodeActor(
 
     private void OnTick()
     {
-        context.Clock.Tell(ClockMessage.NodeTicked);
-        if (discovery is not null && schedule.IsDue(context.Now, view.IsConnected)) discovery.Announce();
+        _context.Clock.Tell(ClockMessage.NodeTicked);
+        if (discovery is not null && schedule.IsDue(_context.Now, view.IsConnected)) discovery.Announce();
     }
 
     private void OnFound(VotingMember member)
     {
         discovery?.MarkHandled();
-        context.Election.Tell(new PeerFound(member));
+        _context.Election.Tell(new PeerFound(member));
     }
 }

@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Core.Raft;
 using Akka.Actor;
 
@@ -14,10 +13,10 @@ internal enum ClockMessage
 }
 
 /// <summary>
-/// Sends ticks to the ElectionActor and the NodeActor. Each has at most one pending tick, which is queued behind earlier messages. A
-/// node that was busy or paused therefore handles the leader's messages before it checks its election timeout.
+/// Sends ticks to the ElectionActor and the NodeActor, and to the other actors while they are busy. A pending tick is not repeated, and is
+/// queued behind earlier messages. A node that was paused therefore handles the leader's messages before it checks its election timeout.
 /// </summary>
-internal sealed class ClockActor(NodeContext context) : TurnActor(context.Environment, int.MaxValue)
+internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.MaxValue)
 {
     /// <summary>
     /// Timer events per NodeActor tick, which gives one tick per heartbeat interval. That is often enough for request deadlines, and
@@ -25,6 +24,7 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context.Enviro
     /// </summary>
     private const int TicksPerNodeTick = 2;
 
+    private readonly NodeContext _context = context;
     private int _timerEvents;
     private bool _isElectionTickPending;
     private bool _isNodeTickPending;
@@ -45,13 +45,26 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context.Enviro
         if (!_isElectionTickPending)
         {
             _isElectionTickPending = true;
-            context.Election.Tell(Tick.Instance);
+            _context.Election.Tell(Tick.Instance);
         }
 
-        if (++_timerEvents % TicksPerNodeTick == 0 && !_isNodeTickPending)
+        if (++_timerEvents % TicksPerNodeTick != 0) return;
+        if (!_isNodeTickPending)
         {
             _isNodeTickPending = true;
-            context.Node.Tell(NodeTick.Instance);
+            _context.Node.Tell(NodeTick.Instance);
+        }
+
+        if (_context.IsStorageBusy)
+        {
+            _context.IsStorageBusy = false;
+            _context.Storage.Tell(NodeTick.Instance);
+        }
+
+        if (_context.AreSnapshotsBusy)
+        {
+            _context.AreSnapshotsBusy = false;
+            _context.Snapshots.Tell(NodeTick.Instance);
         }
     }
 }

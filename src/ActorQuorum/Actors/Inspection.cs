@@ -1,9 +1,9 @@
-using ActorQuorum.Actors.Requests;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
+using ActorQuorum.Requests;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;
@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors;
 /// Collects debug information. The object is passed from actor to actor: each adds its own state, and the last one reports the
 /// result. This needs no shared state and costs nothing until an inspection is requested.
 /// </summary>
-internal sealed class Inspection(NodeContext context, NodeView view, IPeers peers, Action<NodeInspection> answer)
+internal sealed class Inspection(NodeContext context, NodeSetup node, Action<NodeInspection> answer)
 {
     private readonly List<QueueLength> _queues = [];
     private NodeInspection? _result;
@@ -21,26 +21,26 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
     public void Begin()
     {
         foreach (var (actor, waiting) in context.Mailboxes) _queues.Add(new($"mailbox {actor}", waiting, null));
-        context.Node.Tell(new InspectNode(this));
+        context.Node.Tell(this);
     }
 
     public void AddNode(PendingRequests pending)
     {
         _queues.Add(new("requests pending", pending.Count, pending.MaxRequests));
         _queues.Add(new("requests leaderless", pending.WaitingCount, pending.MaxRequests));
-        context.Election.Tell(new InspectElection(this));
+        context.Election.Tell(this);
     }
 
     public void AddElection(RaftCore core, TimeSpan now)
     {
-        var status = view.Status with
-        {
-            Role = core.Role, Term = core.Term, Leader = core.Leader, LastIndex = core.Log.LastIndex,
-            CommitIndex = core.CommitIndex, AppliedIndex = core.AppliedIndex, CanVote = core.CanVote,
-        };
+        var (status, peers) = (node.View.Status, node.Peers);
         _result = new()
         {
-            Status = status,
+            Status = status with
+            {
+                Role = core.Role, Term = core.Term, Leader = core.Leader, LastIndex = core.Log.LastIndex,
+                CommitIndex = core.CommitIndex, AppliedIndex = core.AppliedIndex, CanVote = core.CanVote,
+            },
             Vote = core.Vote,
             FirstIndex = core.Log.FirstIndex,
             LastTerm = core.Log.LastTerm,
@@ -57,7 +57,7 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
                     .Select(member => peers.GetConnectionStatus(member.Id) with { Queue = peers.MeasureQueue(member.Id) }),
             ],
         };
-        context.Storage.Tell(new InspectStorage(this));
+        context.Storage.Tell(this);
     }
 
     /// <summary>Adds the StorageActor's state and completes the inspection.</summary>
@@ -69,9 +69,3 @@ internal sealed class Inspection(NodeContext context, NodeView view, IPeers peer
         answer(_result! with { Queues = _queues });
     }
 }
-
-internal sealed record InspectNode(Inspection Inspection) : NodeMessage;
-
-internal sealed record InspectElection(Inspection Inspection);
-
-internal sealed record InspectStorage(Inspection Inspection) : StorageMessage;

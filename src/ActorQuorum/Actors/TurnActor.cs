@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 
@@ -10,14 +9,14 @@ namespace ActorQuorum.Actors;
 /// </summary>
 internal abstract class TurnActor : ActorBase
 {
-    private readonly ActorEnvironment _environment;
+    private readonly NodeContext _context;
     private readonly ActorCell _cell;
     private readonly int _limit;
     private int _remainingInTurn;
 
-    protected TurnActor(ActorEnvironment environment, int turnLimit)
+    protected TurnActor(NodeContext context, int turnLimit)
     {
-        _environment = environment;
+        _context = context;
         _limit = turnLimit;
         _cell = (ActorCell)Context;
     }
@@ -31,10 +30,10 @@ internal abstract class TurnActor : ActorBase
 
     protected sealed override bool Receive(object message)
     {
-        if (_environment.Lifetime.HasEnded) return true;
+        if (_context.Lifetime.HasEnded) return true;
         try
         {
-            if (_remainingInTurn == 0) _remainingInTurn = _environment.LimitTurn?.Invoke(_cell.NumberOfMessages + 1) ?? _limit;
+            if (_remainingInTurn == 0) _remainingInTurn = _context.LimitTurn?.Invoke(_cell.NumberOfMessages + 1) ?? _limit;
             Handle(message);
             if (--_remainingInTurn > 0 && _cell.HasMessages) return true;
             _remainingInTurn = 0;
@@ -44,7 +43,7 @@ internal abstract class TurnActor : ActorBase
         catch (Exception cause)
 #pragma warning restore CA1031
         {
-            _environment.Lifetime.Fail(cause);
+            _context.Lifetime.Fail(cause);
         }
 
         return true;

@@ -12,15 +12,12 @@ namespace ActorQuorum.Auth;
 /// </summary>
 internal sealed class StartupAuthGuard
 {
-    private readonly KeyValueStore _machine;
     private readonly (long Index, long Term) _switchedAt;
     private readonly (long Index, long Term) _changedAt;
 
-    /// <param name="machine">The state machine, restored from the snapshot.</param>
     /// <param name="durable">The log after the snapshot.</param>
-    public StartupAuthGuard(KeyValueStore machine, DurableState durable)
+    public StartupAuthGuard(DurableState durable)
     {
-        _machine = machine;
         foreach (var entry in durable.Entries)
         {
             if (entry.Index <= durable.Snapshot.Index || ReadChange(entry) is not { } change) continue;
@@ -30,14 +27,13 @@ internal sealed class StartupAuthGuard
     }
 
     /// <summary>Returns <see cref="AuthState.Locked"/> until the node knows whether authentication is enabled.</summary>
-    public AuthState GetState(long appliedIndex, long appliedTerm) =>
-        IsPending(_switchedAt, appliedIndex, appliedTerm) ? AuthState.Locked : _machine.Auth;
+    public AuthState GetState(PublishedState state) => IsPending(_switchedAt, state) ? AuthState.Locked : state.View.Auth;
 
-    public bool IsReplaying(long appliedIndex, long appliedTerm) => IsPending(_changedAt, appliedIndex, appliedTerm);
+    public bool IsReplaying(PublishedState state) => IsPending(_changedAt, state);
 
     /// <summary>Terms never fall along the log. So if an earlier entry has a higher term, a new leader has replaced the command.</summary>
-    private static bool IsPending((long Index, long Term) command, long appliedIndex, long appliedTerm) =>
-        appliedIndex < command.Index && appliedTerm <= command.Term;
+    private static bool IsPending((long Index, long Term) command, PublishedState state) =>
+        state.AppliedIndex < command.Index && state.AppliedTerm <= command.Term;
 
     private static AuthChange? ReadChange(Entry entry)
     {

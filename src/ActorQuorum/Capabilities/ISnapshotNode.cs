@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Requests;
 
 namespace ActorQuorum.Capabilities;
 

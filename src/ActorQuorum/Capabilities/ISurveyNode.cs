@@ -1,4 +1,4 @@
-using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Duties.Members;
 
 namespace ActorQuorum.Capabilities;
 

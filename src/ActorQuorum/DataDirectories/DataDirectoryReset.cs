@@ -23,7 +23,7 @@ internal static class DataDirectoryReset
     /// </summary>
     public static void Begin(
         IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes,
-        IStateMachine machine, DurableState durable, DateTimeOffset now)
+        KeyValueStore machine, DurableState durable, DateTimeOffset now)
     {
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
@@ -59,7 +59,7 @@ internal static class DataDirectoryReset
         DataDirectory.BeginEra(files, root, identity);
     }
 
-    private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, IStateMachine machine, SnapshotHeader head)
+    private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, KeyValueStore machine, SnapshotHeader head)
     {
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         long sizeBytes;

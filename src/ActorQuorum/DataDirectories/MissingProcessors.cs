@@ -12,7 +12,7 @@ namespace ActorQuorum.DataDirectories;
 internal static class MissingProcessors
 {
     /// <summary>Lists each missing processor with the first entry that needs it. Returns null if none is missing.</summary>
-    public static string? Describe(DurableState durable, IStateMachine machine)
+    public static string? Describe(DurableState durable, KeyValueStore machine)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var descriptions = new List<string>();

@@ -52,7 +52,7 @@ internal sealed class NodeStorage : IDisposable
     /// </exception>
     /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
     public static NodeStorage Open(
-        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, IStateMachine machine,
+        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore machine,
         bool isReplaced = false)
     {
         if (options.Storage == StorageKind.Memory)
@@ -74,7 +74,7 @@ internal sealed class NodeStorage : IDisposable
 
     /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static NodeStorage Open(
-        IFileSystem files, DataDirectory directory, long segmentSizeBytes, IStateMachine machine, bool isOwner = true)
+        IFileSystem files, DataDirectory directory, long segmentSizeBytes, KeyValueStore machine, bool isOwner = true)
     {
         var identity = directory.Identity;
         var notes = new List<string>();
@@ -89,7 +89,7 @@ internal sealed class NodeStorage : IDisposable
         try
         {
             notes.AddRange(recovered.Notes);
-            var snapshot = snapshots.Restore(machine, notes);
+            var snapshot = snapshots.Restore(machine.BeginRestore, notes);
             var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
@@ -107,7 +107,7 @@ internal sealed class NodeStorage : IDisposable
     }
 
     /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
-    private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, IStateMachine machine)
+    private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, KeyValueStore machine)
     {
         if (MissingProcessors.Describe(storage.Durable, machine) is not { } missing) return;
         storage.Log.Dispose();

@@ -13,19 +13,17 @@ internal enum DiskSpace
     VeryLow,
 }
 
-/// <summary>Measures free disk space. The result is cached for one second.</summary>
+/// <summary>Measures free disk space. The result is cached for one second, unless the simulator changes that.</summary>
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
     private long? _measuredAt;
     private DiskSpace _space;
     private long _freeBytes = -1;
 
+    public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>The free space as last measured. Null if it was never measured. Any thread can read it.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
-
-    public static DiskSpace Classify(long freeBytes, long reserveBytes) =>
-        freeBytes >= reserveBytes ? DiskSpace.Enough : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
 
     public DiskSpace Measure()
     {
@@ -33,6 +31,6 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         _measuredAt = time.GetTimestamp();
         var freeBytes = files.GetFreeBytes(directory);
         Volatile.Write(ref _freeBytes, freeBytes);
-        return _space = Classify(freeBytes, reserveBytes);
+        return _space = freeBytes >= reserveBytes ? DiskSpace.Enough : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
     }
 }

@@ -1,5 +1,3 @@
-using ActorQuorum.Actors.Startup;
-
 namespace ActorQuorum.Hosting;
 
 /// <summary>A thread that writes and flushes, so that no actor waits for the disk.</summary>

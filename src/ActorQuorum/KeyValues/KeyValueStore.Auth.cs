@@ -13,9 +13,6 @@ internal sealed partial class KeyValueStore
     /// <summary>The users and roles after the last applied command. Any thread can read it.</summary>
     public AuthState Auth => _auth;
 
-    /// <inheritdoc/>
-    public long AuthVersion => _auth.Version;
-
     private CommandResult ChangeAuth(ReadOnlyMemory<byte> request)
     {
         AuthChange change;

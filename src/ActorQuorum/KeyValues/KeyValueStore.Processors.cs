@@ -11,6 +11,7 @@ internal sealed partial class KeyValueStore
 
     public ImmutableArray<string> Processors => _processors.Names;
 
+    /// <summary>Returns an error for an invalid command, and names the processor that a command needs. Any thread can call this.</summary>
     public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor)
     {
         processor = null;

@@ -14,6 +14,7 @@ internal sealed partial class KeyValueStore
 {
     private ForkedTxn? _forked;
 
+    /// <summary>Work for the current command that must run once, on any thread, before <see cref="Continue"/>. Usually null.</summary>
     public Action? BackgroundWork => _forked is { } forked ? forked.Run : null;
 
     private CommandResult? Txn(ReadOnlyMemory<byte> request)

@@ -8,6 +8,7 @@ using ActorQuorum.KeyValues.Transactions;
 using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Processors;
 using ActorQuorum.Runtime;
+using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.KeyValues;
 
@@ -17,13 +18,13 @@ namespace ActorQuorum.KeyValues;
 /// unreadable immediately, but their memory is freed incrementally by later commands. One thread applies commands, and any thread can
 /// read views.
 /// </summary>
-internal sealed partial class KeyValueStore : IStateMachine
+internal sealed partial class KeyValueStore
 {
     // Each compaction or FreeMemory call frees up to this many compacted versions. One batch covers most compactions, and takes
     // only milliseconds, even if a key must be removed from the index for every version.
     private const int DropsPerBatch = 8 << 10;
 
-    // Each command or read frees up to this many compacted versions, which takes microseconds. A command also frees two old
+    // Each command frees up to this many compacted versions, which takes microseconds. A command also frees two old
     // versions for each new one that it writes, so cleanup always outpaces writes.
     private const int DropsPerStep = 16;
 
@@ -54,39 +55,37 @@ internal sealed partial class KeyValueStore : IStateMachine
 
     public CommandSet Commands { get; init; } = CommandSet.Current;
 
+    /// <summary>The cluster's feature level after the last applied entry. Any thread can read it.</summary>
     public int Level => _level;
 
     public long Revision => _revision;
 
+    /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>
     public long Compacted => _compacted.Value;
 
-    public IStateView View
+    /// <summary>The state after the last applied command. It is immutable, and any thread can read it.</summary>
+    public KeyValueView View => IsUnfinished ? _view! : _view ??= new(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
     {
-        get
-        {
-            if (IsUnfinished) return _view!;
-
-            // Reads also drop versions. Otherwise a store without writes would never finish a large compaction.
-            Drop(DropsPerStep);
-            return _view ??= new KeyValueView(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
-            {
-                Auth = _auth,
-                Alarms = _alarms,
-                Level = _level,
-                Gaps = Gaps.Since(_compacted.Value),
-            };
-        }
-    }
+        Auth = _auth,
+        Alarms = _alarms,
+        Level = _level,
+        Gaps = Gaps.Since(_compacted.Value),
+    };
 
     /// <summary>Whether a command is partly applied. Readers keep seeing the previous view until it is complete.</summary>
     private bool IsUnfinished => _longWrite is not null || _forked is not null;
 
+    public PublishedState Publish(long appliedIndex, long appliedTerm) =>
+        new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing);
+
+    /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
     public IStateCapture Capture()
     {
         Interlocked.Increment(ref _captures);
-        return new KeyValueCapture((KeyValueView)View, () => Interlocked.Decrement(ref _captures));
+        return new KeyValueCapture(View, () => Interlocked.Decrement(ref _captures));
     }
 
+    /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
     public IStateRestore BeginRestore() => new KeyValueRestore(this);
 
     /// <summary>
@@ -117,6 +116,14 @@ internal sealed partial class KeyValueStore : IStateMachine
         return result;
     }
 
+    /// <summary>
+    /// Applies one committed command. An invalid command produces an error result, never an exception. For a long-running command,
+    /// this method returns null and <see cref="Continue"/> applies the rest. Readers see the previous state until the command completes.
+    /// </summary>
+    /// <param name="index">The log index of the command.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="isAwaited">Whether a caller is waiting for the result. If not, the response payload may be omitted.</param>
+    /// <exception cref="ReleaseTooOldException">The command is unknown.</exception>
     public CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true)
     {
         _answerMemory = isAwaited ? _memory : null;
@@ -158,6 +165,7 @@ internal sealed partial class KeyValueStore : IStateMachine
         return result;
     }
 
+    /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     public CommandResult? Continue()
     {
         var result = _forked is { } forked ? Adopt(forked) : WriteStep();
@@ -165,6 +173,7 @@ internal sealed partial class KeyValueStore : IStateMachine
         return result;
     }
 
+    /// <summary>Applies a committed level entry. The level never falls.</summary>
     public void RaiseLevel(long index, int level)
     {
         if (level > Commands.SupportedLevel)

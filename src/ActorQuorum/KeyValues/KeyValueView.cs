@@ -16,7 +16,7 @@ namespace ActorQuorum.KeyValues;
 /// so a historical read fails once the store has compacted the requested revision.
 /// </summary>
 internal sealed class KeyValueView(
-    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory) : IStateView
+    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
 {
     public long Compacted { get; } = compacted.Value;
 
@@ -68,13 +68,16 @@ internal sealed class KeyValueView(
         };
     }
 
+    /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
     public bool IsExpensive(ReadOnlyMemory<byte> query) =>
         Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Index, Revision);
 
+    /// <summary>Whether a command would noticeably delay the commands after it.</summary>
     public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
         && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Index);
 
+    /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
     public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
     {
         if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;

@@ -12,8 +12,8 @@ internal sealed class NodeTally
 {
     private readonly ConcurrentDictionary<MemberId, PeerTally> _peers = [];
     private long _commitIndex;
-    private long _appliedIndex;
-    private long _appliedTerm;
+    private long _lastTermWithLeader;
+    private long _serializableReads;
     private readonly long[] _failures = new long[Enum.GetValues<QuorumError>().Length];
 
     /// <summary>The number of commands that this node handled as the leader.</summary>
@@ -21,7 +21,7 @@ internal sealed class NodeTally
 
     public long LinearizableReads { get; set; }
 
-    public long SerializableReads { get; set; }
+    public long SerializableReads => Interlocked.Read(ref _serializableReads);
 
     /// <summary>The number of requests handled. Each request to the cluster is counted by exactly one member.</summary>
     public long Requests => Proposals + LinearizableReads + SerializableReads + KeepAlives;
@@ -44,38 +44,6 @@ internal sealed class NodeTally
     public long Commits { get; set; }
 
     public long Applied { get; set; }
-
-    /// <summary>The last applied index. It is updated before the node answers any read that was waiting for that index.</summary>
-    public long AppliedIndex
-    {
-        get => Volatile.Read(ref _appliedIndex);
-        set => Volatile.Write(ref _appliedIndex, value);
-    }
-
-    /// <summary>The term of the last entry that was applied or installed since the node started, or 0.</summary>
-    public long AppliedTerm
-    {
-        get => Volatile.Read(ref _appliedTerm);
-        set => Volatile.Write(ref _appliedTerm, value);
-    }
-
-    public long Revision { get; set; }
-
-    public long CompactedRevision { get; set; }
-
-    /// <summary>The approximate memory usage of the key-value store.</summary>
-    public long StateSizeBytes { get; set; }
-
-    /// <summary>The store size at which the leader starts refusing commands that consume memory.</summary>
-    public long StateQuotaBytes { get; set; } = long.MaxValue;
-
-    /// <summary>The revision to compact up to when old versions use too much memory. Zero if no such compaction is needed.</summary>
-    public long SurplusRevision { get; set; }
-
-    /// <summary>Whether compacted versions are being removed.</summary>
-    public bool IsFreeingMemory { get; set; }
-
-    public long LogSizeBytes { get; set; }
 
     public long ElectionsStarted { get; set; }
 
@@ -107,14 +75,18 @@ internal sealed class NodeTally
 
     public long GetFailureCount(QuorumError error) => Interlocked.Read(ref _failures[(int)error]);
 
-    public void RecordCommitIndex(long commitIndex)
+    /// <summary>Atomic, because callers read the published state on their own threads.</summary>
+    public void RecordSerializableRead() => Interlocked.Increment(ref _serializableReads);
+
+    public void RecordStatus(long term, MemberId leader, long commitIndex)
     {
+        if (!leader.IsNone && term != _lastTermWithLeader) (_lastTermWithLeader, LeaderChanges) = (term, LeaderChanges + 1);
         Commits += Math.Max(0, commitIndex - _commitIndex);
         _commitIndex = Math.Max(_commitIndex, commitIndex);
     }
 
     /// <summary>Resets the commit index after the node's log was cleared, so that new entries are counted.</summary>
-    public void ResetCommitIndex() => _commitIndex = 0;
+    public void ResetCommitIndex() => _commitIndex = _lastTermWithLeader = 0;
 
     public void RecordRoleChange(RoleChange change)
     {

@@ -20,14 +20,17 @@ internal sealed class PeerTally(MemberId id, string name)
 
     public long ConnectionsLost { get; set; }
 
-    /// <summary>Counts a message. Several actors send messages, so this is atomic.</summary>
+    /// <summary>Counts a message. Several threads send messages, so this is atomic.</summary>
     public void RecordSend(bool wasSent) => Interlocked.Increment(ref wasSent ? ref _sent : ref _dropped);
 
-    public void HeartbeatSent(long round, TimeSpan now) => (_round, _sentAt) = (round, now);
+    public void HeartbeatSent(long round, TimeSpan now)
+    {
+        if (round != 0) (_round, _sentAt) = (round, now);
+    }
 
     public void HeartbeatAnswered(long round, TimeSpan now, Histogram<double>? seconds)
     {
-        if (round != _round) return;
+        if (round != _round || round == 0) return;
         _round = 0;
         seconds?.Record((now - _sentAt).TotalSeconds, Tag);
     }

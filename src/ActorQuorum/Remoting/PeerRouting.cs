@@ -32,7 +32,8 @@ internal static class PeerRouting
     /// ballots, and for messages that leaders, candidates and new members send repeatedly. Other messages omit both to save space.
     /// </summary>
     public static bool IncludesContact(PeerMessage message) =>
-        message is Ballot or Greeting or Consensus { Message: Heartbeat or RequestVote or Introduction };
+        message is Ballot or Greeting
+            or Consensus { Message: Heartbeat { Round: not Heartbeat.CommitNotice } or RequestVote or Introduction };
 
     private sealed record ReceivedFromWire(RaftMessage Message) : Received(Message), IFromWire
     {

@@ -1,35 +1,31 @@
-using ActorQuorum.Actors.Requests;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Requests;
 
 namespace ActorQuorum.Runtime;
 
 /// <summary>The answer to an in-process request: a result, a view for the caller to query on its own thread, or an error.</summary>
-internal readonly record struct LocalAnswer(CommandResult? Result, IStateView? View, QuorumException? Error);
+internal readonly record struct LocalAnswer(CommandResult? Result, KeyValueView? View, QuorumException? Error);
 
 /// <summary>A request from a caller in this process. The caller disposes the request after receiving the answer.</summary>
 /// <param name="memory">The budget that a large answer is charged to until the request is disposed.</param>
 /// <param name="open">The open requests of the node.</param>
 /// <param name="batches">Delivers the answer as part of a batch. Null if the caller's continuation might block.</param>
-internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, AnswerBatches? batches) : IReplyTo, IDisposable
+internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, AnswerBatches? batches)
+    : TaskCompletionSource<LocalAnswer>(batches is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None),
+        IReplyTo, IDisposable
 {
-    private readonly TaskCompletionSource<LocalAnswer> _answer =
-        new(batches is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
-
+    private (NodeActors Actors, Request Request) _sent;
     private CancellationTokenRegistration _cancellation;
     private int _takenBytes;
-
-    /// <summary>Completes with the answer, or faults with a <see cref="QuorumException"/>.</summary>
-    public Task<LocalAnswer> Task => _answer.Task;
 
     public LinkedListNode<LocalRequest>? ListNode { get; set; }
 
     public void Send(Request request, NodeActors actors, CancellationToken cancellationToken)
     {
+        _sent = (actors, request);
         actors.Submit(request);
-        if (cancellationToken.CanBeCanceled)
-            _cancellation = cancellationToken.UnsafeRegister((_, token) => Cancel(actors, request, token), null);
+        _cancellation = cancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }
 
     public void Answer(CommandResult result)
@@ -43,14 +39,14 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
         Complete(new(result, null, null));
     }
 
-    public void AnswerFrom(IStateView view) => Complete(new(null, view, null));
+    public void AnswerFrom(KeyValueView view) => Complete(new(null, view, null));
 
     public void Fail(QuorumError error, string message) => Complete(new(null, null, new(error, message)));
 
     /// <summary>Completes the task. The caller's continuation runs inline only if the request is batched.</summary>
     public void Deliver(in LocalAnswer answer)
     {
-        var isDelivered = answer.Error is { } error ? _answer.TrySetException(error) : _answer.TrySetResult(answer);
+        var isDelivered = answer.Error is { } error ? TrySetException(error) : TrySetResult(answer);
         if (!isDelivered) ReturnMemory();
     }
 
@@ -67,10 +63,10 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
         else batches.Add(this, answer);
     }
 
-    private void Cancel(NodeActors actors, Request request, CancellationToken cancellationToken)
+    private void Cancel(CancellationToken cancellationToken)
     {
-        actors.Cancel(request);
-        _answer.TrySetCanceled(cancellationToken);
+        _sent.Actors.Cancel(_sent.Request);
+        TrySetCanceled(cancellationToken);
     }
 
     private void ReturnMemory()

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
@@ -23,13 +23,14 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     {
         _system = system;
         _peers = new(
-            system, peers with { AcceptsUnknownPeers = MayNotKnowItsLeader }, services.Loggers.CreateLogger("ActorQuorum.Transport"));
+            system, peers with { AcceptsUnknownPeers = () => _actors?.View.MayNotKnowItsLeader == true },
+            services.Loggers.CreateLogger("ActorQuorum.Transport"));
         Actors = new(system, services.Time, Lifetime, StartDisk) { GetDispatcher = NodeDispatchers.GetPath };
     }
 
     public NodeLifetime Lifetime { get; } = new();
 
-    public ActorEnvironment Actors { get; }
+    public NodeContext Actors { get; }
 
     /// <summary>The program's frame transport, if it has one.</summary>
     public FrameNetwork? Frames { get; private init; }
@@ -76,7 +77,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     public void Open(NodeActors actors)
     {
         _actors = actors;
-        _peers.Start(actors.Node);
+        _peers.Start(Actors.Node);
     }
 
     /// <summary>Stops sending and accepting messages.</summary>
@@ -92,11 +93,6 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         while (_disks.TryTake(out var disk)) disk.Dispose();
         if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
     }
-
-    /// <summary>
-    /// Whether the leader could be a new member that this node has not heard of. True unless the node can vote and has a leader.
-    /// </summary>
-    private bool MayNotKnowItsLeader() => _actors is { View.Core: { CanVote: false } or { Leader.IsNone: true } };
 
     private DiskThread StartDisk(string name)
     {

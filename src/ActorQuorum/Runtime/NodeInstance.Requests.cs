@@ -1,9 +1,11 @@
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Capabilities;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 
 namespace ActorQuorum.Runtime;
 
@@ -34,6 +36,16 @@ internal sealed partial class NodeInstance
             local.Dispose();
             throw;
         }
+    }
+
+    /// <summary>
+    /// Returns the state for a serializable read. Returns null if the actors must be asked: the node is stopping, or a watch may have
+    /// seen a revision that is about to be published.
+    /// </summary>
+    public KeyValueView? TryRead()
+    {
+        var watched = _store.Watches.Source.History.Revision;
+        return Actors.View.State.View is var view && view.Revision >= watched && _reason is null && !HasEnded ? view : null;
     }
 
     public Task<NodeInspection> InspectAsync(CancellationToken cancellationToken) =>

@@ -1,13 +1,14 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Auth;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
+using ActorQuorum.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Runtime;
@@ -52,9 +53,9 @@ internal sealed partial class NodeInstance
     public Task Completion => _environment.Lifetime.Completion;
 
     /// <summary>The users and roles that the node has applied.</summary>
-    public AuthState Auth => _auth.GetState(_services.Tally.AppliedIndex, _services.Tally.AppliedTerm);
+    public AuthState Auth => _auth.GetState(Actors.View.State);
 
-    public bool IsReplayingAuth => _auth.IsReplaying(_services.Tally.AppliedIndex, _services.Tally.AppliedTerm);
+    public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
 
     public bool HasEnded => _environment.Lifetime.HasEnded;
 
@@ -96,13 +97,31 @@ internal sealed partial class NodeInstance
             environment = await NodeEnvironment.StartAsync(services, identity, storage, () => machine.Level, cancellationToken)
                 .ConfigureAwait(false);
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
-            var setup = CreateSetup(services, identity, storage, machine, environment.Peers, changed, repair);
-            var actors = NodeActors.Start(environment.Actors, setup);
+            var setup = new NodeSetup(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
+            {
+                Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+                Disk = options.Storage == StorageKind.Disk
+                    ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
+                    : null,
+                Repair = repair,
+                ReplaceDirectory = known =>
+                {
+                    services.Incarnations.Exceed(known);
+                    repair();
+                },
+                Memory = services.Memory,
+                Tally = services.Tally,
+            };
+            var view = setup.View;
+            view.RoleChanged += _ => changed();
+            view.RoleChanged += change =>
+                services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MostMembers, options.Election.Timeout));
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
-            actors.View.MembersChanged += changed;
+            view.MembersChanged += changed;
+            var actors = new NodeActors(environment.Actors, setup);
             environment.Open(actors);
-            return new(services, environment, actors, storage, machine, new(machine, storage.Durable));
+            return new(services, environment, actors, storage, machine, new(storage.Durable));
         }
         catch
         {
@@ -125,51 +144,6 @@ internal sealed partial class NodeInstance
     public Task ShutDownAsync(ShutdownReason reason)
     {
         lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
-    }
-
-    private static NodeSetup CreateSetup(
-        NodeServices services, ClusterIdentity identity, NodeStorage storage, KeyValueStore machine, IPeers peers,
-        Action changed, Action repair)
-    {
-        var (options, loggers) = (services.Options, services.Loggers);
-        var gauge = new DiskGauge(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time);
-        return new()
-        {
-            ClusterId = storage.ClusterId,
-            Self = identity.Self,
-            Members = identity.Members,
-            IsJoining = identity.IsJoining,
-            IsReset = storage.IsReset,
-            Incarnation = storage.Incarnation,
-            Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
-            Durable = storage.Durable,
-            Log = storage.Log,
-            Snapshots = storage.Snapshots,
-            Snapshot = options.Snapshot.LimitToQuota(machine.QuotaBytes),
-            Compaction = options.Compaction,
-            CheckInterval = options.Log.CheckInterval,
-            Repair = repair,
-            ReplaceDirectory = known =>
-            {
-                services.Incarnations.Exceed(known);
-                repair();
-            },
-            Memory = services.Memory,
-            ReserveBytes = options.Log.ReserveBytes,
-            StorageLogger = loggers.CreateLogger("ActorQuorum.Storage"),
-            MeasureDisk = options.Storage == StorageKind.Disk ? gauge.Measure : static () => DiskSpace.Enough,
-            FreeBytes = options.Storage == StorageKind.Disk ? () => gauge.FreeBytes : null,
-            QuotaBytes = machine.QuotaBytes,
-            Machine = machine,
-            Peers = peers,
-            Election = options.Election,
-            Limits = options.Limits,
-            Tally = services.Tally,
-            Logger = services.Logger,
-            ElectionLogger = loggers.CreateLogger("ActorQuorum.Election"),
-            RoleChanged = _ => changed(),
-            Roles = services.Roles,
-        };
     }
 
     private async Task ShutDownCoreAsync(ShutdownReason reason)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Log;
@@ -38,9 +39,9 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// Loads the newest valid snapshot into a state machine, skipping damaged snapshots and deleting partial files left by a crash.
     /// The caller must check that there is no gap between the snapshot and the log.
     /// </summary>
-    /// <param name="machine">The state machine. It is unchanged if there is no snapshot.</param>
+    /// <param name="beginRestore">Starts to restore the state machine. Not called if there is no snapshot.</param>
     /// <param name="notes">Receives messages for the operator.</param>
-    public SnapshotFile? Restore(IStateMachine machine, ICollection<string> notes)
+    public SnapshotFile? Restore(Func<IStateRestore> beginRestore, ICollection<string> notes)
     {
         Files.CreateDirectory(Directory);
         // The previous process may have crashed between renaming a file and flushing the directory.
@@ -49,7 +50,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         {
             try
             {
-                _newest = Read(path, machine);
+                _newest = Read(path, beginRestore);
                 break;
             }
             catch (SnapshotDamagedException damage)
@@ -192,7 +193,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return found;
     }
 
-    private SnapshotFile Read(string path, IStateMachine machine)
+    private SnapshotFile Read(string path, Func<IStateRestore> beginRestore)
     {
         // Verify only the block checksums. The SHA-256 hash is needed only for files that were copied from elsewhere.
         IFile file = Files.OpenRead(path);
@@ -207,7 +208,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
         if (GetPath(reader.Header.Metadata.Index) != path)
             throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
-        IStateRestore restore = machine.BeginRestore();
+        IStateRestore restore = beginRestore();
         restore.Read(reader);
         reader.Finish();
         restore.Install();

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.AkkaHosting.Singletons;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Runtime;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Metrics;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
 

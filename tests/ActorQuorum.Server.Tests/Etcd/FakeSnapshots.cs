@@ -2,6 +2,7 @@ using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Files;
+using ActorQuorum.Requests;
 using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Server.Tests.Etcd;

@@ -22,6 +22,15 @@ public sealed class SimulatedProcessTests
         fireCount.ShouldBeGreaterThan(50);
     }
 
+    /// <summary>Deferred timers wait for the end of the first pause, so the process must not count as running before then.</summary>
+    [Fact]
+    public void A_shorter_pause_does_not_end_a_longer_one()
+    {
+        _process.Pause(TimeSpan.FromSeconds(4));
+        _process.Pause(TimeSpan.FromSeconds(1));
+        _process.PausedUntil.ShouldBe(TimeSpan.FromSeconds(4));
+    }
+
     [Fact]
     public void A_timer_fires_until_it_is_disposed()
     {

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Files;
+using ActorQuorum.Hosting;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor;
 
@@ -15,20 +16,16 @@ internal sealed class ActorRig
     private readonly Simulation _simulation = new(seed: 1);
     private readonly SimulatedProcess _process;
 
-    public ActorRig(TimeProvider? clock = null)
+    public ActorRig(TimeProvider? clock = null, IDiskThread? disk = null)
     {
         _process = new(_simulation, node: 1, new(_simulation));
-        Environment = new(
+        Context = new(
             _process.System, clock ?? _process.Clock, _process.Lifetime,
-            name => new SimulatedDiskThread(_process, () => DiskLatency.Fast));
-        Context = new(Environment, () => DiskSpace.Enough)
-        {
-            Node = StartRecorder("node", Node), Election = StartRecorder("election", Election), Storage = StartRecorder("storage", Storage),
-            Snapshots = StartRecorder("snapshots", Snapshots), Clock = StartRecorder("clock", Clock),
-        };
+            _ => disk ?? new SimulatedDiskThread(_process, () => DiskLatency.Fast));
+        (Context.Node, Context.Election) = (StartRecorder("node", Node), StartRecorder("election", Election));
+        (Context.Storage, Context.Snapshots) = (StartRecorder("storage", Storage), StartRecorder("snapshots", Snapshots));
+        Context.Clock = StartRecorder("clock", Clock);
     }
-
-    public ActorEnvironment Environment { get; }
 
     /// <summary>References to the five recording actors. A test replaces one of them with the actor under test.</summary>
     public NodeContext Context { get; }
@@ -57,7 +54,7 @@ internal sealed class ActorRig
     }
 
     private IActorRef StartRecorder(string name, List<object> messages) =>
-        Environment.Start($"recorded-{name}", () => new Recorder(messages));
+        Context.Start($"recorded-{name}", () => new Recorder(messages));
 
     private sealed class Recorder(List<object> messages) : UntypedActor
     {

@@ -10,7 +10,7 @@ public sealed class ClockActorTests
     private readonly ActorRig _rig = new();
     private readonly IActorRef _clock;
 
-    public ClockActorTests() => _clock = _rig.Environment.Start("clock", () => new ClockActor(_rig.Context));
+    public ClockActorTests() => _clock = _rig.Context.Start("clock", () => new ClockActor(_rig.Context));
 
     [Fact]
     public void Only_one_tick_is_queued_no_matter_how_often_the_timer_fires()
@@ -34,6 +34,16 @@ public sealed class ClockActorTests
         Tell(ClockMessage.TimerFired);
         _rig.Election.Count.ShouldBe(2);
         _rig.Node.Count.ShouldBe(2);
+    }
+
+    [Fact]
+    public void The_storage_and_snapshot_actors_get_one_tick_each_time_they_are_busy()
+    {
+        for (var i = 0; i < 4; i++) Tell(ClockMessage.TimerFired);
+        (_rig.Storage.Count, _rig.Snapshots.Count).ShouldBe((0, 0));
+        _rig.Context.IsStorageBusy = _rig.Context.AreSnapshotsBusy = true;
+        for (var i = 0; i < 4; i++) Tell(ClockMessage.TimerFired);
+        (_rig.Storage.Count, _rig.Snapshots.Count).ShouldBe((1, 1));
     }
 
     private void Tell(ClockMessage message) => _rig.Tell(_clock, message);

@@ -1,15 +1,17 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Logs;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors.Election;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Files;
+using ActorQuorum.Hosting;
 using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Tests.Common;
 using Akka.Actor;
 using Akka.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -29,26 +31,23 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     private readonly TestProbe _node;
     private readonly TestProbe _others;
     private readonly IActorRef _election;
-    private readonly List<ApplyWork> _applied = [];
+    private readonly NodeSetup _setup;
 
     public ElectionActorTests()
         : base($"akka.test.single-expect-default = {Eventually.Deadline.TotalSeconds}s")
     {
         (_node, _others) = (CreateTestProbe("node"), CreateTestProbe("others"));
-        var environment = new ActorEnvironment(Sys, _time, _lifetime, _ => throw new NotSupportedException());
-        var context = new NodeContext(environment, () => DiskSpace.Enough) { Node = _node };
+        var context = new NodeContext(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = _node };
         var peers = new RaftPeers(message => _others.Tell(message));
-        context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers, _applied));
+        context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers));
         var options = new RaftOptions
         {
             Self = s_members[0].Id, Incarnation = 0xA, Members = [.. s_members.Select(member => member.Id)],
             ElectionTimeout = s_timeout, Seed = 1,
         };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_members]), []), context.Now);
-        var messages = new MessageLog(NullLogger.Instance, "n1", id => id.ToString());
-        var identity = new IdentityLog(NullLogger.Instance, "n1", id => id.ToString());
-        context.Election = _election = ActorOfAsTestActorRef(
-            () => new ElectionActor(context, core, peers, new NodeTally(), messages, identity, 100));
+        _setup = TestSetup.Create(peers);
+        context.Election = _election = ActorOfAsTestActorRef(() => new ElectionActor(context, _setup, core));
     }
 
     [Fact]
@@ -81,15 +80,17 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         _others.FishForMessage(message => message is RequestVote);
     }
 
-    /// <summary>Every node computes the results, but only the node where the callers are waiting keeps them.</summary>
     [Fact]
-    public void A_follower_keeps_no_command_results()
+    public void A_commit_is_published_without_a_message_to_the_node_actor()
     {
         ImmutableArray<Entry> entries = [new(1, 1, EntryKind.Command, new byte[10]), new(2, 1, EntryKind.Command, new byte[10])];
-        _election.Tell(new Received(
-            new AppendEntries(0, s_members[1].Id, s_members[0].Id, Term: 1, Incarnation: 0xB, 0, 0, entries, CommitIndex: 2)));
-        _applied.Sum(work => work.Entries.Length).ShouldBe(2);
-        _applied.ShouldAllBe(work => work.AwaitedIndexes.Count == 0);
+        var append = new AppendEntries(0, s_members[1].Id, s_members[0].Id, Term: 1, Incarnation: 0xB, 0, 0, entries, CommitIndex: 0);
+        _election.Tell(new Received(append));
+        while (_node.HasMessages) _node.ExpectMsg<ElectionTurn>();
+
+        _election.Tell(new Received(append with { CommitIndex = 2 }));
+        _setup.View.Status.CommitIndex.ShouldBe(2);
+        _node.HasMessages.ShouldBeFalse();
     }
 
     [Fact]

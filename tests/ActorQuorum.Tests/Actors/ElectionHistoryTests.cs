@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Actors;
 
@@ -33,7 +34,7 @@ public sealed class ElectionHistoryTests
     {
         for (var term = 1; term <= 100; term++) Change(Role.Follower, term, s_other, RoleCause.LeaderHeard, s_other, TimeSpan.Zero);
         _history.RecordsAt(TimeSpan.Zero).Select(election => election.Term)
-            .ShouldBe(Enumerable.Range(0, ElectionHistory.Limit).Select(i => 100L - i));
+            .ShouldBe(Enumerable.Range(0, NodeSummary.MaxElections).Select(i => 100L - i));
     }
 
     private void Change(Role to, long term, MemberId leader, RoleCause cause, MemberId other, TimeSpan silence) =>

@@ -1,10 +1,12 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Logs;
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Files;
+using ActorQuorum.Hosting;
 using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
+using ActorQuorum.Tests.Common;
 using Akka.Actor;
 using Akka.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -57,18 +59,13 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
         }
 
         _lifetime.Failure.ShouldBeNull();
-        foreach (var member in _members)
-            while (member.Node.HasMessages)
-                member.Status = member.Node.ExpectMsg<ElectionTurn>().Status;
     }
 
     private Member Find(MemberId id) => _members.Single(member => member.Id == id);
 
     private Member Start(Voter self)
     {
-        var node = CreateTestProbe();
-        var environment = new ActorEnvironment(Sys, _time, _lifetime, _ => throw new NotSupportedException());
-        var context = new NodeContext(environment, () => DiskSpace.Enough) { Node = node };
+        var context = new NodeContext(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = CreateTestProbe() };
         var options = new RaftOptions
         {
             Self = self.Id, Incarnation = self.Incarnation, Members = [.. s_voters.Select(voter => voter.Id)],
@@ -76,17 +73,16 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
         };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_voters]), []), context.Now);
         var peers = new RaftPeers(_network.Enqueue);
-        var messages = new MessageLog(NullLogger.Instance, self.Id.ToString(), id => id.ToString());
-        var identity = new IdentityLog(NullLogger.Instance, self.Id.ToString(), id => id.ToString());
-        context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers, new()));
-        context.Election = ActorOfAsTestActorRef(() => new ElectionActor(context, core, peers, new NodeTally(), messages, identity, 100));
-        return new(self.Id, context.Election, node) { Status = CoreStatus.From(core) };
+        var node = TestSetup.Create(peers);
+        context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers));
+        context.Election = ActorOfAsTestActorRef(() => new ElectionActor(context, node, core));
+        return new(self.Id, context.Election, node.View);
     }
 
-    private sealed record Member(MemberId Id, IActorRef Election, TestProbe Node)
+    private sealed record Member(MemberId Id, IActorRef Election, NodeView View)
     {
-        /// <summary>The last status that the ElectionActor sent to the probe.</summary>
-        public required CoreStatus Status { get; set; }
+        /// <summary>The last status that the ElectionActor published.</summary>
+        public CoreStatus Status => View.Core;
 
         public bool IsIsolated { get; set; }
     }

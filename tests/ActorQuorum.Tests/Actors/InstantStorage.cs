@@ -1,4 +1,4 @@
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting;
@@ -7,12 +7,11 @@ using Akka.Actor;
 namespace ActorQuorum.Tests.Actors;
 
 /// <summary>A storage actor whose writes complete immediately.</summary>
-internal sealed class InstantStorage(NodeContext context, IPeers peers, List<ApplyWork> applied) : UntypedActor
+internal sealed class InstantStorage(NodeContext context, IPeers peers) : UntypedActor
 {
     protected override void OnReceive(object message)
     {
-        if (message is ApplyWork work) applied.Add(work);
-        if (message is not PersistWork(var persist)) return;
+        if (message is not PersistWork(var persist, _)) return;
         context.Election.Tell(new Persisted(persist.LastIndex, persist.Generation, persist.Sequence));
         foreach (var waiting in persist.OnceDurable) peers.Send(waiting);
     }

@@ -1,10 +1,11 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Actors;
@@ -55,14 +56,14 @@ public sealed class NodeActorTests
     public void A_hash_request_is_refused_if_the_revision_is_compacted_or_the_auth_version_differs(
         long revision, int usersAhead, bool isHashed)
     {
-        var store = new KeyValueStore();
+        var store = _node.Node.Store;
         for (var i = 0; i < 3; i++) store.Apply(1, StoredText.Put("key", $"{i}"));
         store.Apply(1, Command.Encode(CommandKind.Compact, new KeyValues.Etcd.CompactionRequest { Revision = 3 }));
         _node.Turn(NodeRig.Other);
         _node.Peers.Take();
 
-        _node.Tell(new FromPeer(NodeRig.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, store.AuthVersion + usersAhead)));
-        _node.Tell(new ViewReady(_node.Storage.OfType<ViewRequest>().Single().RequestIds, store.View));
+        _node.Tell(new FromPeer(NodeRig.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, store.Auth.Version + usersAhead)));
+        _node.Apply(1);
 
         _node.Peers.Sent.ShouldBe(isHashed ? [] : [new DigestReply(7, null)]);
     }
@@ -151,9 +152,54 @@ public sealed class NodeActorTests
         var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
         forward.Payload.IsEmpty.ShouldBeTrue("the leader does not need the query");
         _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, null, null, null, ReadIndex: 7)));
-        _node.Storage.OfType<ViewRequest>().ShouldHaveSingleItem().Index.ShouldBe(7);
-        _node.Tell(new ViewReady([request.Id], new KeyValueStore().View));
+        _node.AwaitedIndexes.ShouldBe([7]);
+        reply.Answers.ShouldBeEmpty();
+        _node.Apply(7);
         reply.Answers.ShouldBe(["shown"]);
+    }
+
+    [Fact]
+    public void A_read_whose_index_is_applied_does_not_ask_the_storage_actor()
+    {
+        _node.Turn(NodeRig.Self);
+        _node.Apply(9);
+        var (request, reply) = _node.Ask(RequestKind.Query);
+        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
+        reply.Answers.ShouldBe(["shown"]);
+        _node.Storage.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(7, false)]
+    [InlineData(0, true)]
+    public void A_follower_answers_a_write_once_it_has_applied_it_unless_an_older_leader_names_no_index(long index, bool isAtOnce)
+    {
+        var reply = ForwardWrite(index, resultBytes: 0);
+        reply.Answers.Count.ShouldBe(isAtOnce ? 1 : 0);
+        _node.Tell(new PeerLost(NodeRig.Other));
+        _node.Apply(7);
+        reply.Answers.ShouldBe(["answered"]);
+    }
+
+    [Fact]
+    public void A_follower_that_does_not_catch_up_says_that_the_write_was_applied_and_frees_its_result()
+    {
+        var reply = ForwardWrite(index: 7, resultBytes: 600_000);
+        _node.Node.Memory.TryTake(600_000).ShouldBeFalse("the waiting result is charged to the budget");
+        _node.Advance(TimeSpan.FromSeconds(7));
+        reply.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
+        reply.Message!.ShouldStartWith("the leader has applied the command, but n1 has not caught up");
+        _node.Node.Memory.TryTake(600_000).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Each_request_times_out_at_its_own_deadline()
+    {
+        var (late, early) = (_node.Ask(3 * Tick).Reply, _node.Ask(Tick).Reply);
+        _node.Advance(Tick);
+        (early.Answers.Count, late.Answers.Count).ShouldBe((1, 0));
+        _node.Advance(2 * Tick);
+        late.Answers.ShouldBe([nameof(QuorumError.NoLeader)]);
     }
 
     [Fact]
@@ -163,10 +209,10 @@ public sealed class NodeActorTests
         var (first, second) = _node.AskTwoQueries();
         var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
         _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(forward.RequestId, null, null, null, ReadIndex: 7)));
-        _node.Tell(new ViewReady([forward.RequestId], new KeyValueStore().View));
+        _node.Apply(7);
         first.Answers.ShouldBe(["shown"]);
         second.Answers.ShouldBe(["shown"]);
-        _node.Tally.LinearizableReads.ShouldBe(2);
+        _node.Node.Tally.LinearizableReads.ShouldBe(2);
     }
 
     [Fact]
@@ -185,7 +231,7 @@ public sealed class NodeActorTests
         var id = _node.TakeReadIds().ShouldHaveSingleItem();
         _node.Turn(NodeRig.Self, reads: [new(9, [id])]);
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBe(new ForwardReply(3, null, null, null, ReadIndex: 9));
-        _node.Storage.OfType<ViewRequest>().ShouldBeEmpty();
+        _node.Storage.ShouldBeEmpty();
         _node.Pending.Count.ShouldBe(0);
     }
 
@@ -239,7 +285,7 @@ public sealed class NodeActorTests
     [Fact]
     public void The_storage_actor_resumes_after_the_previous_answers_are_sent()
     {
-        _node.Tell(ApplyPaused.Instance);
+        _node.Tell(new StateApplied(null, [], IsPaused: true));
         _node.Storage.ShouldBe([ApplyMore.Instance]);
     }
 
@@ -251,27 +297,23 @@ public sealed class NodeActorTests
         _node.Peers.Known.ShouldBeEmpty();
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_command_whose_entry_was_replaced_is_proposed_again(bool byCommand)
+    [Fact]
+    public void A_command_whose_entry_was_replaced_is_proposed_again()
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
-        _node.Turn(NodeRig.Self, accepted: [new(request.Id, 5, 1)]);
         _node.TakeProposalIds();
-        _node.Tell(new CommandsApplied([new(5, 2, byCommand ? new(0, null, 1, default) : null)]));
+        _node.Tell(new StateApplied(null, [new(request.Id, WaitEnd.Replaced, 5)]));
         _node.TakeProposalIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_command_gets_its_result_from_the_entry_with_the_same_term()
+    public void An_applied_command_is_answered_once()
     {
         _node.Turn(NodeRig.Self);
         var (request, reply) = _node.Ask();
-        _node.Turn(NodeRig.Self, accepted: [new(request.Id, 5, 1)]);
-        _node.Tell(new CommandsApplied([new(5, 1, new(0, null, 1, default))]));
+        _node.Tell(new StateApplied(null, [new(request.Id, WaitEnd.Applied, 5, new(0, null, 1, default))]));
         _node.Tell(new StopNode(() => { }, ShutdownReason.Stop));
         reply.Answers.ShouldBe(["answered"]);
         _node.Pending.Count.ShouldBe(0);
@@ -310,5 +352,14 @@ public sealed class NodeActorTests
         forwarded.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
         leaderless.Answers.ShouldBe([error.ToString()]);
         _node.Ask().Reply.Answers.ShouldBe([error.ToString()]);
+    }
+
+    private RecordedReply ForwardWrite(long index, int resultBytes)
+    {
+        _node.Turn(NodeRig.Other);
+        var (request, reply) = _node.Ask();
+        var result = new CommandResult(0, null, 2, new byte[resultBytes]);
+        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, result, null, null) { AppliedIndex = index }));
+        return reply;
     }
 }

@@ -19,9 +19,9 @@ public sealed class NodeLeaseTests
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.TakeReadIds().ShouldBe([request.Id]);
         _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
-        _node.Storage.OfType<ViewRequest>().ShouldHaveSingleItem().Index.ShouldBe(9);
+        _node.AwaitedIndexes.ShouldBe([9]);
         reply.Answers.ShouldBeEmpty();
-        _node.Tell(new ViewReady([request.Id], new KeyValueStore().View));
+        _node.Apply(9);
         reply.Answers.ShouldBe(["answered"]);
         LeaseAnswers.Read(reply.Result!.Payload).TtlSeconds.ShouldBe(5);
     }
@@ -32,8 +32,7 @@ public sealed class NodeLeaseTests
         BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
-        _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Removed, Lease, 5)])));
-        _node.Tell(new ViewReady([request.Id], new KeyValueStore().View));
+        _node.Apply(9, new(false, [new(LeaseChangeKind.Removed, Lease, 5)]));
         reply.Result!.Error.ShouldBe("etcdserver: requested lease not found");
     }
 
@@ -50,7 +49,7 @@ public sealed class NodeLeaseTests
         _node.Turn(NodeRig.Self, refused: [new(expiry.RequestId, IsOverloaded: true)]);
         _node.Advance(TimeSpan.FromMilliseconds(1));
         _node.TakeProposals().Length.ShouldBe(1, "the lease expires again");
-        _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Removed, Lease, 5)])));
+        _node.Apply(1, new(false, [new(LeaseChangeKind.Removed, Lease, 5)]));
         _node.TakeReadIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
@@ -77,6 +76,7 @@ public sealed class NodeLeaseTests
         _node.Advance(TimeSpan.FromSeconds(4));
         _node.Turn(NodeRig.Other);
         _node.Advance(TimeSpan.FromSeconds(4));
+        _node.Term = 3;
         _node.Turn(NodeRig.Self);
         _node.Advance(TimeSpan.FromSeconds(4.9));
         _node.TakeProposals().ShouldBeEmpty();
@@ -84,9 +84,19 @@ public sealed class NodeLeaseTests
         _node.TakeProposals().Length.ShouldBe(1);
     }
 
+    /// <summary>The ElectionActor publishes a new term before the NodeActor hears of it.</summary>
+    [Fact]
+    public void An_expiry_belongs_to_the_term_whose_timer_ran_out()
+    {
+        BecomeLeaderWithLease();
+        _node.Node.View.Core = _node.Node.View.Core with { Term = 3 };
+        _node.Advance(TimeSpan.FromSeconds(5.1));
+        _node.TakeProposals().ShouldHaveSingleItem().OnlyInTerm.ShouldBe(1);
+    }
+
     private void BecomeLeaderWithLease()
     {
         _node.Turn(NodeRig.Self);
-        _node.Tell(new LeasesChanged(new(false, [new(LeaseChangeKind.Granted, Lease, 5)])));
+        _node.Apply(1, new(false, [new(LeaseChangeKind.Granted, Lease, 5)]));
     }
 }

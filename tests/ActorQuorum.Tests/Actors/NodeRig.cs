@@ -1,12 +1,16 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Requests;
+using ActorQuorum.Actors.Routing;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Duties;
 using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using Akka.Actor;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -28,21 +32,16 @@ internal sealed class NodeRig
 
     public NodeRig(ulong seed, params string[] processors)
     {
-        Pending = new(MaxPending, MaxPendingBytes, seed);
-        IStateMachine machine = new KeyValueStore(processors: new(
+        var store = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
-        MemberInfo[] members = [new(Self, "n1", "n1:1", "n1:2"), new(Other, "n2", "n2:1", "n2:2")];
-        var view = new NodeView(1, members[0], members, Tally);
-        _actor = _rig.Environment.Start("node", () => new NodeActor(
-            _rig.Context, Self, Peers, view, new(NullLogger.Instance, "n1", view.NameOf), Pending, Tally, new(1 << 30), turnLimit: 8)
+        var options = TestSetup.Options with
         {
-            Leaderless = new(NullLogger.Instance, view, Peers),
-            Levels = new(Self, machine, Peers, view.NameOf, NullLogger.Instance),
-            Validate = machine.Validate,
-            Availability = new(
-                machine.Processors, SilenceTimeout, (to, number) => Peers.Send(to, new ProcessorsRequest(number)), 0,
-                new(NullLogger.Instance, "n1", view.NameOf)),
-        });
+            Election = new() { Timeout = SilenceTimeout },
+            Limits = new() { PendingRequests = (int)MaxPending, PendingSizeBytes = MaxPendingBytes, TurnMessages = 8 },
+        };
+        Node = TestSetup.Create(Peers, options, store, seed);
+        Pending = new(Node) { MemberCount = 1 };
+        _actor = _rig.Context.Start("node", () => new NodeActor(_rig.Context, Node, Pending));
     }
 
     /// <summary>The time after which a silent member counts as unreachable.</summary>
@@ -52,9 +51,11 @@ internal sealed class NodeRig
 
     public static MemberId Other { get; } = new(2);
 
+    public long Term { get; set; } = 1;
+
     public PendingRequests Pending { get; }
 
-    public NodeTally Tally { get; } = new();
+    public NodeSetup Node { get; }
 
     public RecordedPeers Peers { get; } = new();
 
@@ -66,28 +67,44 @@ internal sealed class NodeRig
     /// <summary>Returns the ids of the reads that were sent to the core since the last call.</summary>
     public long[] TakeReadIds() => [.. TakeInputs<Read>().Select(read => read.RequestId)];
 
+    /// <summary>Returns the indexes that requests and duties wait for.</summary>
+    public long[] AwaitedIndexes => [.. Storage.OfType<AwaitIndexes>().SelectMany(waits => waits.Waits).Select(wait => wait.Index)];
+
+    /// <summary>Publishes the state at an index, and ends the waits up to it, as the StorageActor does.</summary>
+    public void Apply(long index, LeaseChanges? leases = null)
+    {
+        Node.View.State = Node.Store.Publish(index, 1);
+        var waits = Storage.OfType<AwaitIndexes>().SelectMany(message => message.Waits).ToLookup(wait => wait.Index <= index);
+        _rig.Storage.Clear();
+        if (waits[false].Any()) _rig.Storage.Add(new AwaitIndexes([.. waits[false]]));
+        Tell(new StateApplied(leases, [.. waits[true].Select(wait => new EndedWait(wait.RequestId, WaitEnd.Applied, wait.Index))]));
+    }
+
     /// <summary>Returns a command of the given size. Only its prefix is valid.</summary>
     public static ReadOnlyMemory<byte> Put(long sizeBytes) => Command.AddPrefix(new byte[sizeBytes], CommandKind.Put);
 
     public void Tell(object message) => _rig.Tell(_actor, message);
 
-    /// <summary>Reports the results of a core turn, with the given member as the leader.</summary>
-    public void Turn(
-        MemberId leader, ImmutableArray<Accepted> accepted = default, ImmutableArray<Refused> refused = default,
-        ImmutableArray<ReadReady> reads = default) => Tell(new ElectionTurn(
-        accepted.IsDefault ? [] : accepted, refused.IsDefault ? [] : refused, reads.IsDefault ? [] : reads, [],
-        new(leader == Self ? Role.Leader : Role.Follower, 1, leader, 0, 0, 0, true)));
+    /// <summary>Reports the results of a core turn, with the given member as the leader. A new leader has applied its log.</summary>
+    public void Turn(MemberId leader, ImmutableArray<Refused> refused = default, ImmutableArray<ReadReady> reads = default)
+    {
+        Node.View.Core = new(leader == Self ? Role.Leader : Role.Follower, Term, leader, 0, 0, true);
+        Tell(new ElectionTurn(refused.IsDefault ? [] : refused, reads.IsDefault ? [] : reads, [], Node.View.Core));
+        if (AwaitedIndexes.Contains(0)) Apply(0);
+    }
 
     /// <summary>Reports a committed configuration from a core without a leader.</summary>
-    public void Follow(Membership members) =>
-        Tell(new ElectionTurn([], [], [], [], new(Role.Follower, 1, MemberId.None, 0, 0, 0, true))
-        {
-            Membership = new([], [], new(members, IsCommitted: true, [])),
-        });
+    public void Follow(Membership members)
+    {
+        var configuration = new ConfigurationInUse(members, IsCommitted: true, []);
+        Node.View.Core = new(Role.Follower, Term, MemberId.None, 0, 0, true);
+        Node.View.ApplyConfiguration(configuration);
+        Tell(new ElectionTurn([], [], [], Node.View.Core) { Membership = new([], [], configuration) });
+    }
 
     /// <summary>Reports that the core, as the leader, has refused a change.</summary>
     public void RefuseChange(ChangeRefused refused) =>
-        Tell(new ElectionTurn([], [], [], [], new(Role.Leader, 1, Self, 0, 0, 0, true)) { Membership = new([], [refused], null) });
+        Tell(new ElectionTurn([], [], [], Node.View.Core) { Membership = new([], [refused], null) });
 
     /// <summary>Returns the ids of the membership changes that were sent to the core since the last call.</summary>
     public long[] TakeChanges() => [.. TakeInputs<ChangeMembers>().Select(change => change.RequestId)];
@@ -108,7 +125,7 @@ internal sealed class NodeRig
     {
         var (first, second) = (new RecordedReply(), new RecordedReply());
         foreach (var reply in new[] { first, second })
-            _actor.Tell(new ClientRequest(new(RequestKind.Query, Consistency.Linearizable, default, TimeSpan.FromSeconds(7), reply)));
+            _actor.Tell(new Request(RequestKind.Query, Consistency.Linearizable, default, TimeSpan.FromSeconds(7), reply));
         if (extraMessage is not null) _actor.Tell(extraMessage);
         _rig.Advance(TimeSpan.Zero);
         return (first, second);
@@ -128,7 +145,7 @@ internal sealed class NodeRig
     {
         var reply = new RecordedReply();
         var request = new Request(kind, Consistency.Linearizable, payload, timeout ?? TimeSpan.FromSeconds(7), reply);
-        Tell(new ClientRequest(request));
+        Tell(request);
         return (request, reply);
     }
 
@@ -155,7 +172,7 @@ internal sealed class RecordedReply : IReplyTo
         Answers.Add("answered");
     }
 
-    public void AnswerFrom(IStateView view) => Answers.Add("shown");
+    public void AnswerFrom(KeyValueView view) => Answers.Add("shown");
 
     public void Fail(QuorumError error, string message)
     {

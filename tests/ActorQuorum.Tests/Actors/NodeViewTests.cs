@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.KeyValues;
+using ActorQuorum.NodeState;
 
 namespace ActorQuorum.Tests.Actors;
 
@@ -12,7 +14,7 @@ public sealed class NodeViewTests
     public void A_stopped_node_reports_no_role_changes()
     {
         var self = new MemberInfo(new MemberId(1), "n1", "h:1", "h:2");
-        var view = new NodeView(1, self, [self], new());
+        var view = new NodeView(1, self, [self], new KeyValueStore().Publish(0, 0));
         var reportedRoles = new List<Role>();
         view.RoleChanged += change => reportedRoles.Add(change.To);
         RoleChange To(Role role) =>
@@ -29,7 +31,7 @@ public sealed class NodeViewTests
     public void A_joining_node_is_not_removed_by_a_configuration_that_predates_it()
     {
         var (first, joining) = (new MemberInfo(new MemberId(1), "n1", "h:1", "h:2"), new MemberInfo(new MemberId(2), "n2", "h:3", "h:4"));
-        var view = new NodeView(1, joining, [first, joining], new());
+        var view = new NodeView(1, joining, [first, joining], new KeyValueStore().Publish(0, 0));
 
         view.ApplyConfiguration(Committed(first));
         view.IsDetached.ShouldBeFalse();

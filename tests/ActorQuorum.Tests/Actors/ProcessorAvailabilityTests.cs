@@ -1,4 +1,5 @@
-using ActorQuorum.Actors.Requests;
+using ActorQuorum.Duties.Upgrades;
+using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.Tests.Hosting;
 
 namespace ActorQuorum.Tests.Actors;

@@ -1,5 +1,5 @@
-using ActorQuorum.Actors.Requests;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Actors;

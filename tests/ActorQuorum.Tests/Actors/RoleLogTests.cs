@@ -1,4 +1,4 @@
-using ActorQuorum.Actors.Logs;
+using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Tests.Hosting;
 

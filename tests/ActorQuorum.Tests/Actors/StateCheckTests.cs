@@ -1,5 +1,5 @@
-using ActorQuorum.Actors.Checks;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Duties.Alarms;
 
 namespace ActorQuorum.Tests.Actors;
 

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Duties;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Log;
 using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
+using ActorQuorum.Requests;
 using ActorQuorum.Snapshots;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using ActorQuorum.Tests.Storage;
@@ -19,29 +21,63 @@ public sealed class StorageActorTests
 {
     private readonly BusyClock _clock = new();
     private readonly ActorRig _rig;
-    private readonly NodeTally _tally = new();
     private readonly KeyValueStore _store = new();
+    private readonly NodeSetup _node;
+    private readonly NodeTally _tally;
 
     public StorageActorTests()
     {
         _rig = new(_clock);
-        _rig.Context.Storage = _rig.Environment.Start("storage", () => new StorageActor(
-            new MemoryLog(), _store, _rig.Environment.StartDisk("disk"), new RecordedPeers(), _rig.Context, _tally,
-            new(new(), SnapshotMetadata.None, IsPersistent: false), turnLimit: 100));
+        _node = TestSetup.Create(new RecordedPeers(), TestSetup.Options with { Limits = new() { ApplyWindow = 200 } }, _store);
+        _tally = _node.Tally;
+        _rig.Context.Storage = _rig.Context.Start("storage", () => new StorageActor(_rig.Context, _node));
     }
+
+    private PublishedState State => _node.View.State;
+
+    private IEnumerable<EndedWait> EndedWaits => _rig.Node.OfType<StateApplied>().SelectMany(applied => applied.Waits);
 
     /// <summary>
     /// A new leader's first entry often replaces the last command of the former leader. The caller of that command needs an answer.
     /// </summary>
     [Fact]
-    public void An_applied_entry_of_any_kind_is_reported_if_a_caller_waits_for_its_index()
+    public void A_command_gets_its_result_only_from_the_entry_with_the_same_term()
     {
-        ImmutableArray<Entry> entries = [Put(1), Put(2), new(3, 2, EntryKind.Noop, default), new(4, 2, EntryKind.Noop, default)];
-        _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, new HashSet<long> { 2, 3 }));
-        _rig.Node.OfType<CommandsApplied>().SelectMany(applied => applied.Commands)
-            .Select(command => (command.Index, command.Term, command.Result?.Revision))
-            .ShouldBe([(2, 1, 3), (3, 2, null)]);
-        _rig.Election.OfType<Applied>().Last().Index.ShouldBe(4);
+        Await(2, 3, 4);
+        Apply(Put(1), Put(2), new(3, 2, EntryKind.Noop, default), Put(4) with { Term = 2 });
+        EndedWaits.Select(wait => (wait.RequestId, wait.End, wait.Result?.Revision))
+            .ShouldBe([(2, WaitEnd.Applied, 3), (3, WaitEnd.Replaced, null), (4, WaitEnd.Replaced, null)]);
+    }
+
+    [Fact]
+    public void The_core_is_woken_only_when_half_of_the_apply_window_is_used()
+    {
+        Apply([.. Enumerable.Range(1, 99).Select(index => Put(index))]);
+        _rig.Election.ShouldBeEmpty();
+        Apply(Put(100));
+        _rig.Election.ShouldBe([new Applied(100)]);
+    }
+
+    [Fact]
+    public void A_durable_batch_is_reported_and_the_next_one_is_written()
+    {
+        foreach (var index in new[] { 1, 2 })
+            _rig.Tell(_rig.Context.Storage, new PersistWork(new(0, null, 0, [Put(index)], index, 0, index, []), []));
+        _rig.Election.ShouldBeEmpty();
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        _rig.Election.ShouldBe([new Persisted(1, 0, 1), new Persisted(2, 0, 2)]);
+    }
+
+    [Fact]
+    public void An_idle_store_frees_a_large_compaction_on_ticks()
+    {
+        var compact = Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = 20_001 });
+        Apply([.. Enumerable.Range(1, 20_000).Select(index => Put(1) with { Index = index }), new(20_001, 1, EntryKind.Command, compact)]);
+        var size = State.SizeBytes;
+        (State.IsFreeing, _rig.Context.IsStorageBusy).ShouldBe((true, true));
+        for (var i = 0; i < 2; i++) _rig.Tell(_rig.Context.Storage, NodeTick.Instance);
+        State.IsFreeing.ShouldBeFalse();
+        State.SizeBytes.ShouldBeLessThan(size / 100);
     }
 
     /// <summary>A small transaction can have a large answer. A batch of a thousand such transactions must not need gigabytes.</summary>
@@ -49,10 +85,11 @@ public sealed class StorageActorTests
     public void The_next_answers_are_computed_after_the_previous_ones_were_sent()
     {
         var backlogs = new List<long>();
-        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs));
+        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs));
         var large = new Entry(1, 1, EntryKind.Command, SnapshotRig.Put("key", new string('v', 1 << 20)));
         ImmutableArray<Entry> entries = [large, .. Enumerable.Range(2, 99).Select(index => Get(index))];
-        _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, entries.Select(entry => entry.Index).ToHashSet()));
+        Await([.. entries.Select(entry => entry.Index)]);
+        Apply(entries);
         _tally.Applied.ShouldBe(100);
         backlogs.Sum().ShouldBe(100, "each answer is sent before the next part is applied");
         backlogs.Max().ShouldBeLessThanOrEqualTo(5, "4 MiB and one small entry");
@@ -63,9 +100,9 @@ public sealed class StorageActorTests
     public void Other_messages_are_processed_after_each_slow_command()
     {
         var pauses = new List<long>();
-        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, []) { Pauses = pauses });
+        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, []) { Pauses = pauses });
         _clock.Step = TimeSpan.FromMilliseconds(20);
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), Put(2), Put(3)], new HashSet<long>()));
+        Apply(Put(1), Put(2), Put(3));
         pauses.ShouldBe([1, 2]);
         _tally.Applied.ShouldBe(3);
     }
@@ -75,7 +112,7 @@ public sealed class StorageActorTests
     public void Other_messages_are_processed_while_a_command_deletes_many_keys()
     {
         var (pauses, backlogs) = (new List<long>(), new List<long>());
-        _rig.Context.Node = _rig.Environment.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs) { Pauses = pauses });
+        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs) { Pauses = pauses });
         ImmutableArray<Entry> entries =
         [
             .. Enumerable.Range(0, 100).Select(i => new Entry(i + 1, 1, EntryKind.Command, Command.Encode(
@@ -84,7 +121,8 @@ public sealed class StorageActorTests
                 CommandKind.DeleteRange, new DeleteRangeRequest { Key = Txns.Bytes("0"), RangeEnd = Txns.Bytes("a") })),
             Put(102),
         ];
-        _rig.Tell(_rig.Context.Storage, new ApplyWork(entries, new HashSet<long> { 101 }));
+        Await(101);
+        Apply(entries);
         pauses.Count(applied => applied == 100).ShouldBe(9, "2,000 keys in each step, and then 2,000 versions");
         (_tally.Applied, backlogs.Count).ShouldBe((102, 1));
     }
@@ -92,13 +130,13 @@ public sealed class StorageActorTests
     [Fact]
     public void Reads_are_served_while_an_expensive_transaction_runs_and_later_commands_wait()
     {
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), ExpensiveTxn(2), Put(3)], new HashSet<long>()));
+        Apply(Put(1), ExpensiveTxn(2), Put(3));
         _rig.Tell(_rig.Context.Storage, ApplyMore.Instance);
-        _rig.Tell(_rig.Context.Storage, new ViewRequest(1, [7]));
-        _rig.Node.OfType<ViewReady>().Single().View.ShouldBeOfType<KeyValueView>().Revision.ShouldBe(2);
+        _rig.Tell(_rig.Context.Storage, new AwaitIndexes([(7, 1)]));
+        (EndedWaits.Single().RequestId, State.View.Revision).ShouldBe((7, 2));
 
         _rig.Advance(TimeSpan.FromSeconds(1));
-        (_tally.AppliedIndex, _tally.Revision).ShouldBe((3, 4));
+        (State.AppliedIndex, State.View.Revision).ShouldBe((3, 4));
     }
 
     [Theory]
@@ -107,9 +145,9 @@ public sealed class StorageActorTests
     public void A_snapshot_is_taken_after_transactions_that_would_slow_down_a_restart(int seconds, int snapshots)
     {
         _clock.Step = TimeSpan.FromSeconds(seconds);
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([ExpensiveTxn(1)], new HashSet<long>()));
+        Apply(ExpensiveTxn(1));
         _rig.Advance(TimeSpan.FromSeconds(1));
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(2)], new HashSet<long>()));
+        Apply(Put(2));
 
         _rig.Election.OfType<SnapshotTaken>().Count().ShouldBe(snapshots);
     }
@@ -117,13 +155,15 @@ public sealed class StorageActorTests
     [Fact]
     public void A_snapshot_discards_an_expensive_transaction_that_is_still_running()
     {
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([ExpensiveTxn(1)], new HashSet<long>()));
+        Apply(ExpensiveTxn(1));
+        Await(1);
         var metadata = SnapshotMetadata.None.After([Put(1), Put(2)]);
         _rig.Tell(_rig.Context.Storage, new InstallState(Restore: new EmptyState(_store, revision: 10), Metadata: metadata));
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(3)], new HashSet<long>()));
+        Apply(Put(3));
 
         _rig.Advance(TimeSpan.FromSeconds(1));
-        (_tally.AppliedIndex, _tally.Revision, _store.CurrentIndex.Live).ShouldBe((3, 11, 1));
+        (State.AppliedIndex, State.View.Revision, _store.CurrentIndex.Live).ShouldBe((3, 11, 1));
+        EndedWaits.ShouldHaveSingleItem().End.ShouldBe(WaitEnd.Unknown);
     }
 
     /// <summary>
@@ -134,17 +174,17 @@ public sealed class StorageActorTests
     public void The_applied_index_is_known_before_a_read_that_waited_for_it_is_answered()
     {
         var appliedIndexes = new List<long>();
-        _rig.Context.Node = _rig.Environment.Start("node", () => new ReadingNode(_tally, appliedIndexes));
-        _rig.Tell(_rig.Context.Storage, new ViewRequest(2, [7]));
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), Put(2)], new HashSet<long>()));
+        _rig.Context.Node = _rig.Context.Start("node", () => new ReadingNode(_node.View, appliedIndexes));
+        _rig.Tell(_rig.Context.Storage, new AwaitIndexes([(7, 2)]));
+        Apply(Put(1), Put(2));
         appliedIndexes.ShouldBe([2]);
     }
 
     [Fact]
     public void Answers_without_a_waiting_caller_are_not_kept()
     {
-        _rig.Tell(_rig.Context.Storage, new ApplyWork([Put(1), Get(2), Get(3)], new HashSet<long>()));
-        _rig.Election.OfType<Applied>().Last().Index.ShouldBe(3);
+        Apply(Put(1), Get(2), Get(3));
+        State.AppliedIndex.ShouldBe(3);
         _rig.Node.ShouldBeEmpty();
     }
 
@@ -153,11 +193,17 @@ public sealed class StorageActorTests
     public void The_log_is_closed_after_an_empty_batch()
     {
         var isStopped = false;
-        _rig.Context.Storage.Tell(new PersistWork(new PersistRequest(0, null, 0, [], 0, 0, 1, [])));
+        _rig.Context.Storage.Tell(new PersistWork(new PersistRequest(0, null, 0, [], 0, 0, 1, []), []));
         _rig.Tell(_rig.Context.Storage, new StopStorage(() => isStopped = true));
         _rig.Advance(TimeSpan.FromSeconds(1));
         isStopped.ShouldBeTrue();
     }
+
+    private void Apply(params ImmutableArray<Entry> entries) => _rig.Tell(_rig.Context.Storage, new ApplyWork(entries));
+
+    /// <summary>Registers commands of term 1 whose request ids are their indexes.</summary>
+    private void Await(params long[] indexes) => _rig.Tell(
+        _rig.Context.Storage, new PersistWork(new(0, null, 0, [], 0, 0, 1, []), [.. indexes.Select(at => new Accepted(at, at, 1))]));
 
     private static Entry Get(long index) =>
         new(index, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Get("key"))));
@@ -175,11 +221,11 @@ public sealed class StorageActorTests
     }
 
     /// <summary>Records the applied index each time a read is answered.</summary>
-    private sealed class ReadingNode(NodeTally tally, List<long> appliedIndexes) : UntypedActor
+    private sealed class ReadingNode(NodeView view, List<long> appliedIndexes) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
-            if (message is ViewReady) appliedIndexes.Add(tally.AppliedIndex);
+            if (message is StateApplied) appliedIndexes.Add(view.State.AppliedIndex);
         }
     }
 
@@ -188,18 +234,18 @@ public sealed class StorageActorTests
     {
         private long _sent;
 
-        /// <summary>The number of applied entries at each <see cref="ApplyPaused"/> message.</summary>
+        /// <summary>The number of applied entries at each pause.</summary>
         public List<long> Pauses { get; init; } = [];
 
         protected override void OnReceive(object message)
         {
-            if (message is ApplyPaused)
+            if (message is StateApplied { IsPaused: true })
             {
                 Pauses.Add(tally.Applied);
                 context.Storage.Tell(ApplyMore.Instance);
             }
 
-            if (message is not CommandsApplied(var commands)) return;
+            if (message is not StateApplied { Waits: [_, ..] commands }) return;
             backlogs.Add(tally.Applied - _sent);
             _sent += commands.Length;
         }

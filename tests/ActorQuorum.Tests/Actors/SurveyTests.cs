@@ -1,5 +1,5 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Surveys;
+using ActorQuorum.Duties.Members;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Runtime;

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
@@ -55,14 +54,14 @@ public sealed class TurnActorTests
     [Fact]
     public void An_actor_that_cannot_be_created_stops_the_node()
     {
-        _rig.Environment.Start("broken", () => throw new InvalidOperationException("no thread can be started"));
+        _rig.Context.Start("broken", () => throw new InvalidOperationException("no thread can be started"));
         Should.Throw<InvalidOperationException>(() => _rig.Advance(TimeSpan.Zero)).Message.ShouldBe("no thread can be started");
     }
 
     private IActorRef Start(string name, List<int> messages, List<int> turns) =>
-        _rig.Environment.Start(name, () => new TestActor(_rig.Environment, messages, turns));
+        _rig.Context.Start(name, () => new TestActor(_rig.Context, messages, turns));
 
-    private sealed class TestActor(ActorEnvironment environment, List<int> messages, List<int> turns) : TurnActor(environment, Limit)
+    private sealed class TestActor(NodeContext environment, List<int> messages, List<int> turns) : TurnActor(environment, Limit)
     {
         private int _count;
 

@@ -3,6 +3,7 @@ using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Tests.StateMachines;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Auth;
@@ -148,7 +149,7 @@ public sealed class AccessRulesTests
         Refusal? Check()
         {
             Command.TryDecode(txn, out var kind, out var request, out var caller).ShouldBeTrue();
-            return AccessRules.Check(_rig.State, caller, kind, request, ((KeyValueView)_rig.Store.View).Index.Leases);
+            return AccessRules.Check(_rig.State, caller, kind, request, _rig.Store.View.Index.Leases);
         }
     }
 

@@ -95,9 +95,9 @@ public sealed class AuthStateTests
         restored.Auth.Encode().ShouldBe(rig.State.Encode());
         restored.Auth.IsEnabled.ShouldBeTrue();
         restored.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
-        ContentDigest.Compute((KeyValueView)restored.View).ShouldBe(ContentDigest.Compute((KeyValueView)rig.Store.View));
+        ContentDigest.Computerestored.View.ShouldBe(ContentDigest.Compute(rig.Store.View));
         rig.MustApply("user add bob");
-        ContentDigest.Compute((KeyValueView)restored.View).ShouldNotBe(ContentDigest.Compute((KeyValueView)rig.Store.View));
+        ContentDigest.Computerestored.View.ShouldNotBe(ContentDigest.Compute(rig.Store.View));
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class AuthStateTests
 
         static ulong? Hash(AuthRig rig)
         {
-            using var scan = new DigestScan((KeyValueView)rig.Store.View, rig.Store.Revision);
+            using var scan = new DigestScan(rig.Store.View, rig.Store.Revision);
             return scan.Finish();
         }
     }
@@ -128,7 +128,7 @@ public sealed class AuthStateTests
         foreach (var change in changes)
         {
             _rig.MustApply(change);
-            versions.Add(_rig.Store.AuthVersion);
+            versions.Add(_rig.Store.Auth.Version);
         }
 
         versions.ShouldBe(versions.Distinct());
@@ -139,14 +139,14 @@ public sealed class AuthStateTests
     {
         var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("enable"), Caller.Process));
         var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
-        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [enable, other]));
+        var started = new StartupAuthGuard(new(HardState.Initial, [enable, other]));
 
-        AccessRules.CheckRoot(started.GetState(1, 1), default).ShouldBe(AuthRefusal.NoUser);
-        started.GetState(2, 1).ShouldBeSameAs(_rig.State);
+        AccessRules.CheckRoot(started.GetState(_rig.Store.Publish(1, 1)), default).ShouldBe(AuthRefusal.NoUser);
+        started.GetState(_rig.Store.Publish(2, 1)).ShouldBeSameAs(_rig.State);
 
         // The snapshot includes the command.
         started = new(_rig.Store, new(HardState.Initial, [enable, other]) { Snapshot = SnapshotMetadata.None with { Index = 2 } });
-        started.GetState(0, 1).ShouldBeSameAs(_rig.State);
+        started.GetState(_rig.Store.Publish(0, 1)).ShouldBeSameAs(_rig.State);
     }
 
     [Theory]
@@ -155,27 +155,28 @@ public sealed class AuthStateTests
     public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
     {
         var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
-        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [entry]));
+        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
 
-        (started.IsReplaying(1, 1), started.GetState(1, 1) == AuthState.Locked).ShouldBe((true, isLocked));
-        (started.IsReplaying(2, 1), started.GetState(2, 1) == AuthState.Locked).ShouldBe((false, false));
+        (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked).ShouldBe((true, isLocked));
+        (started.IsReplaying(_rig.Store.Publish(2, 1)), started.GetState(_rig.Store.Publish(2, 1)) == AuthState.Locked).ShouldBe((false, false));
     }
 
     [Fact]
     public void A_restarted_node_does_not_wait_for_a_command_that_a_new_leader_replaced()
     {
         var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("disable"), Caller.Process));
-        var started = new StartupAuthGuard(_rig.Store, new(HardState.Initial, [entry]));
+        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
 
-        started.IsReplaying(appliedIndex: 3, appliedTerm: 2).ShouldBeFalse();
-        started.GetState(appliedIndex: 3, appliedTerm: 2).ShouldBeSameAs(_rig.State);
+        started.IsReplaying(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeFalse();
+        started.GetState(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeSameAs(_rig.State);
     }
 
     [Fact]
     public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
-        new StartupAuthGuard(_rig.Store, new(HardState.Initial, [damaged])).GetState(1, 1).ShouldBeSameAs(_rig.State);
+        new StartupAuthGuard(new(HardState.Initial, [damaged]))
+            .GetState(_rig.Store.Publish(1, 1)).ShouldBeSameAs(_rig.State);
         _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Hosting;
 
 namespace ActorQuorum.Tests.Hosting;

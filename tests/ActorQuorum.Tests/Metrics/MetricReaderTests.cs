@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using ActorQuorum.Metrics;
+using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Metrics;
 

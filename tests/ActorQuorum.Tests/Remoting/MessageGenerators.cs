@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
@@ -90,7 +89,7 @@ internal static class MessageGenerators
             Uptime = TimeSpan.FromMilliseconds(uptime), FreeBytes = free, StateSizeBytes = size, StateQuotaBytes = commit, Requests = size,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
-            Elections = [.. elections.Take(ElectionHistory.Limit)], Trouble = (MemberTrouble)(term % 4),
+            Elections = [.. elections.Take(NodeSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
         };
 
     private static Gen<ElectionRecord> Elections =>

@@ -1,7 +1,9 @@
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Requests;
 using ActorQuorum.Roles;
 using ActorQuorum.Runtime;
+using ActorQuorum.Tests.Common;
 using Akka.Actor;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -29,7 +31,7 @@ public sealed class NodeInstanceTests
 
         if (fails)
         {
-            node.Actors.Node.Tell(new object());
+            node.Actors.Context.Node.Tell(new object());
             await Should.ThrowAsync<InvalidOperationException>(() => node.Completion.InTime());
         }
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Duties.Compaction;
 using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.Tests.StateMachines;

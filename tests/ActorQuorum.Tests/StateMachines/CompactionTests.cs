@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
@@ -127,7 +128,7 @@ public sealed class CompactionTests
                 _ = often.View;
             }
 
-            var last = ((KeyValueView)often.View).Compacted;
+            var last = often.View.Compacted;
             Compact(once, last);
             Digest(often).ShouldBe(Digest(once));
             if (last > 1)
@@ -225,12 +226,12 @@ public sealed class CompactionTests
     private static CommandResult Compact(KeyValueStore store, long revision) =>
         store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
 
-    private static CommandResult Query(IStateView view, RequestOp range) =>
+    private static CommandResult Query(KeyValueView view, RequestOp range) =>
         view.Query(Command.Encode(CommandKind.Range, range.RequestRange));
 
-    private static CommandResult Ask(IStateView view, TxnRequest txn) => view.Query(Command.Encode(CommandKind.Txn, txn));
+    private static CommandResult Ask(KeyValueView view, TxnRequest txn) => view.Query(Command.Encode(CommandKind.Txn, txn));
 
-    private static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
+    private static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
 
     private static (int Keys, int Versions) CountStored(KeyValueStore store)
     {

@@ -153,7 +153,7 @@ public sealed class KeyValueStoreTests
         other.Apply(3, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("a") }));
         Digest(_store).ShouldNotBe(Digest(other), "the last states are equal, the histories are not");
 
-        static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
+        static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
     }
 
     private static ByteString Bytes(string text) => ByteString.CopyFrom(text, Encoding.Latin1);

@@ -110,7 +110,7 @@ public sealed class LeaseTests
         for (var i = 0; i < 2 * Keys; i++) Run(Put("~"));
         var revision = _store.Revision;
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
-        var before = ContentDigest.Compute((KeyValueView)_store.View);
+        var before = ContentDigest.Compute(_store.View);
 
         var command = byLease
             ? LeaseRequests.Revoke(7)
@@ -120,7 +120,7 @@ public sealed class LeaseTests
         CommandResult? result;
         do
         {
-            ContentDigest.Compute((KeyValueView)_store.View).ShouldBe(before);
+            ContentDigest.Compute_store.View.ShouldBe(before);
             (_store.Revision, _store.Watches.Source.History.Revision, Changes()).ShouldBe((revision, revision, ""));
             result = _store.Continue();
             steps++;

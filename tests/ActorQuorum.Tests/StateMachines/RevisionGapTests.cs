@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Compaction;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;

@@ -32,7 +32,7 @@ public sealed class StateSnapshotTests
 
             var restored = Restore(StateStream.Of(store));
             Digest(restored).ShouldBe(Digest(store));
-            compacted += ((KeyValueView)store.View).Compacted > 1 ? 1 : 0;
+            compacted += store.View.Compacted > 1 ? 1 : 0;
             foreach (var command in after)
             {
                 var (expected, result) = (store.Apply(2, command), restored.Apply(2, command));
@@ -227,7 +227,7 @@ public sealed class StateSnapshotTests
         }
     }
 
-    private static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
+    private static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
 
     private static (int Keys, int Versions) CountStored(KeyValueStore store)
     {

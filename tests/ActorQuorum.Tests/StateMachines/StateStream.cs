@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Snapshots;
@@ -22,7 +23,7 @@ internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource
 
     public long MaxRemainingBytes => _bytes.Count - _read;
 
-    public static StateStream Of(IStateMachine machine)
+    public static StateStream Of(KeyValueStore machine)
     {
         var stream = new StateStream();
         using var capture = machine.Capture();

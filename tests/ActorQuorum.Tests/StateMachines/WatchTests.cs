@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
@@ -285,7 +286,7 @@ public sealed class WatchTests
 
         private void Compact()
         {
-            var compacted = ((KeyValueView)_store.View).Compacted;
+            var compacted = _store.View.Compacted;
             if (compacted + 1 >= _store.Revision) return;
             var revision = _random.NextInt64(compacted + 1, _store.Revision + 1);
             _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
@@ -319,7 +320,7 @@ public sealed class WatchTests
             _random.Shuffle(operations);
             store.Apply(1, Command.Encode(CommandKind.Txn, Do(operations))).IsSuccess.ShouldBeTrue();
             var content = new Dictionary<string, (long, string)>();
-            foreach (var slot in ((KeyValueView)store.View).Index.Scan(new(new byte[] { 0 }, new byte[] { 0 })))
+            foreach (var slot in store.View.Index.Scan(new(new byte[] { 0 }, new byte[] { 0 })))
                 content.Add(
                     Encoding.Latin1.GetString(slot.Key),
                     (slot.Newest.ModRevision, Encoding.Latin1.GetString(slot.Newest.Value.Span)));
@@ -357,7 +358,7 @@ public sealed class WatchTests
                 Changes.AddRange(changes.Select(FormatChange));
                 if (state == WatchState.Compacted)
                 {
-                    next.ShouldBeLessThan(((KeyValueView)store.View).Compacted);
+                    next.ShouldBeLessThan(store.View.Compacted);
                     _compactedAt = next;
                 }
                 else if (state == WatchState.UpToDate)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;

@@ -31,7 +31,7 @@ internal static class SnapshotRig
     public static ReadOnlyMemory<byte> Put(string key, string value) =>
         Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) });
 
-    public static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
+    public static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
 
     /// <summary>Writes a snapshot into the snapshot directory, as a node does.</summary>
     public static SnapshotFile Take(SnapshotFiles snapshots, SnapshotHeader head, KeyValueStore store, int blockBytes = 100)

@@ -1,6 +1,8 @@
-using ActorQuorum.Actors.Startup;
+using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Files;
+using ActorQuorum.Hosting;
+using ActorQuorum.Log;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor;
 
@@ -15,21 +17,14 @@ internal sealed class ActorRig
     public ActorRig()
     {
         _process = new(_simulation, 1, new(_simulation));
-        Environment = _process.CreateEnvironment(turnLimit: 100, _ => DiskLatency.Fast);
-        Context = new(Environment, () => DiskSpace.Enough)
-        {
-            Node = Record("recorded-node"),
-            Election = Record("recorded-election"),
-            Storage = Record("recorded-storage"),
-            Clock = Record("recorded-clock"),
-        };
+        Context = _process.CreateContext(turnLimit: 100, _ => DiskLatency.Fast);
+        (Context.Node, Context.Election) = (Record("recorded-node"), Record("recorded-election"));
+        (Context.Storage, Context.Clock) = (Record("recorded-storage"), Record("recorded-clock"));
     }
 
     public static VotingMember Self { get; } = new(new(1), "A", "10.0.0.1", 1, 1);
 
     public static VotingMember Other { get; } = new(new(2), "B", "10.0.0.2", 2, 2);
-
-    public ActorEnvironment Environment { get; }
 
     public NodeContext Context { get; }
 
@@ -46,7 +41,7 @@ internal sealed class ActorRig
 
     public void Advance(TimeSpan time) => _simulation.RunFor(time);
 
-    private IActorRef Record(string name) => Environment.Start(name, () => new Recorder(SentMessages));
+    private IActorRef Record(string name) => Context.Start(name, () => new Recorder(SentMessages));
 
     private sealed class Recorder(List<object> messages) : UntypedActor
     {

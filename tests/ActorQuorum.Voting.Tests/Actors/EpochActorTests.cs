@@ -14,7 +14,7 @@ public sealed class EpochActorTests
     private readonly IActorRef _actor;
 
     public EpochActorTests() =>
-        _actor = _rig.Context.Storage = _rig.Environment.Start("storage", () => new EpochActor(_rig.Context, Store, _disk, 100));
+        _actor = _rig.Context.Storage = _rig.Context.Start("storage", () => new EpochActor(_rig.Context, Store, _disk, 100));
 
     private MemoryEpochStore Store { get; } = new();
 

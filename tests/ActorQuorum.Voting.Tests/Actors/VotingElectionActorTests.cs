@@ -18,7 +18,7 @@ public sealed class VotingElectionActorTests
     private readonly List<string> _actions = [];
     private readonly VotingActors _actors;
 
-    public VotingElectionActorTests() => _actors = VotingActors.Start(_rig.Environment, new()
+    public VotingElectionActorTests() => _actors = VotingActors.Start(_rig.Context, new()
     {
         Options = new() { Self = ActorRig.Self, Seed = 1 }, Epochs = new MemoryEpochStore(), Peers = new RecordingPeers(this),
         Logger = NullLogger.Instance, Stopped = stop => _actions.Add($"stop {stop.Reason}"),

@@ -20,7 +20,7 @@ public sealed class VotingNodeActorTests
     {
         Discovery = new(new NoBroadcast(), 1, ActorRig.Self, NullLogger.Instance, new(TimeProvider.System, TimeSpan.FromSeconds(10)));
         var schedule = new AnnouncementSchedule(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5), seed: 1);
-        _actor = _rig.Environment.Start("node", () => new VotingNodeActor(_rig.Context, _view, Discovery, schedule, _stops.Add, 100));
+        _actor = _rig.Context.Start("node", () => new VotingNodeActor(_rig.Context, _view, Discovery, schedule, _stops.Add, 100));
     }
 
     private NodeDiscovery Discovery { get; }

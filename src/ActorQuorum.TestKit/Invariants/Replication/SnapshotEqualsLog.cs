@@ -73,7 +73,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         }
 
         AddProcessors(node.Builder);
-        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Compute((KeyValueView)restored.View));
+        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Compute(restored.View));
         Require(
             digest == expected.Digest,
             $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
@@ -111,7 +111,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             _metadata = _metadata.After([entry]);
         }
 
-        return _expected[index] = new(ContentDigest.Compute((KeyValueView)_model.View), Convert.ToHexString(_metadata.Encode()));
+        return _expected[index] = new(ContentDigest.Compute(_model.View), Convert.ToHexString(_metadata.Encode()));
     }
 
     private readonly record struct ExpectedState(string Digest, string Metadata);

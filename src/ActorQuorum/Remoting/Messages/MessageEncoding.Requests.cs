@@ -25,6 +25,7 @@ internal static partial class MessageEncoding
         {
             RequestId = (ulong)reply.RequestId,
             ReadIndex = (ulong)reply.ReadIndex,
+            AppliedIndex = (ulong)reply.AppliedIndex,
             Error = reply.Error is { } error ? ToWire(error) : Wire.ForwardError.None,
         };
         if (reply.Detail is { } detail) wire.Detail = detail;
@@ -50,7 +51,10 @@ internal static partial class MessageEncoding
         var result = m.Result is { } r
             ? new CommandResult(r.Code, r.HasError ? r.Error : null, Number(r.Revision), r.Payload.Memory)
             : null;
-        var reply = new ForwardReply(Number(m.RequestId), result, FromWire(m.Error), m.HasDetail ? m.Detail : null, Number(m.ReadIndex));
+        var reply = new ForwardReply(Number(m.RequestId), result, FromWire(m.Error), m.HasDetail ? m.Detail : null, Number(m.ReadIndex))
+        {
+            AppliedIndex = Number(m.AppliedIndex),
+        };
         return reply.IsValid
             ? reply
             : throw new MalformedMessageException(

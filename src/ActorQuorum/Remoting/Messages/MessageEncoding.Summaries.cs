@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Metrics;
 using Google.Protobuf.Collections;
 
@@ -53,9 +52,9 @@ internal static partial class MessageEncoding
         if (m.Version.Length > NodeSummary.MaxVersionLength)
             throw new MalformedMessageException(
                 $"a version has {m.Version.Length} characters, but the limit is {NodeSummary.MaxVersionLength}");
-        if (m.Elections.Count > ElectionHistory.Limit)
+        if (m.Elections.Count > NodeSummary.MaxElections)
             throw new MalformedMessageException(
-                $"a summary has {m.Elections.Count} elections, but the limit is {ElectionHistory.Limit}");
+                $"a summary has {m.Elections.Count} elections, but the limit is {NodeSummary.MaxElections}");
         return new(Number(m.Number), new()
         {
             Version = m.Version,

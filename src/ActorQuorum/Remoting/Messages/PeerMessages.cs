@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Leases;
 
 namespace ActorQuorum.Remoting.Messages;
 
@@ -43,6 +44,9 @@ internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<
 internal sealed record ForwardReply(long RequestId, CommandResult? Result, QuorumError? Error, string? Detail, long ReadIndex = 0)
     : PeerMessage
 {
+    /// <summary>The entry that gave the result. The follower answers its client once it has applied this entry. Zero if unknown.</summary>
+    public long AppliedIndex { get; init; }
+
     /// <summary>Whether exactly one of the result, the read index and the error is set.</summary>
     public bool IsValid => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
 }

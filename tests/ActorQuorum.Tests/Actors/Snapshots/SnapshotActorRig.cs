@@ -1,5 +1,5 @@
+using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Startup;
 using ActorQuorum.Configuration;
 using ActorQuorum.Hosting;
 using ActorQuorum.Remoting;
@@ -14,7 +14,7 @@ namespace ActorQuorum.Tests.Actors.Snapshots;
 /// <summary>Runs a SnapshotActor in isolation on a simulated disk. Disk work completes immediately unless the test blocks it.</summary>
 internal sealed class SnapshotActorRig
 {
-    private readonly ActorRig _rig = new();
+    private readonly ActorRig _rig;
     private readonly RecordedPeers _peers = new();
     private readonly DiskThread _thread = new();
 
@@ -23,10 +23,10 @@ internal sealed class SnapshotActorRig
         Disk = disk ?? new(1);
         Disk.CreateDirectory(SnapshotRig.Directory);
         Snapshots = new(Disk, SnapshotRig.Directory, SnapshotRig.ClusterId);
-        Context.Snapshots = _rig.Environment.Start("snapshots", () => new SnapshotActor(
-            Snapshots, _thread, Context, _peers, new SnapshotOptions(),
-            new(SnapshotRig.ClusterId, "n1", SnapshotRig.Store(0), id => id.ToString(), _rig.Environment.Time, reserveBytes),
-            Log, turnLimit: 1));
+        _rig = new(disk: _thread);
+        var options = TestSetup.Options with { Log = new() { ReserveBytes = reserveBytes }, Limits = new() { TurnMessages = 1 } };
+        var node = TestSetup.Create(_peers, options, SnapshotRig.Store(0), snapshots: Snapshots, logger: Log);
+        Context.Snapshots = Context.Start("snapshots", () => new SnapshotActor(Context, node));
     }
 
     public static MemberId Second { get; } = new(2);
@@ -79,7 +79,7 @@ internal sealed class SnapshotActorRig
     public void ReleaseDisk()
     {
         _thread.Release();
-        Tell(SnapshotTick.Instance);
+        Tell(NodeTick.Instance);
     }
 
     public void Receive(MemberId from, SnapshotMessage message) => Tell(new FromPeer(from, message));
@@ -99,7 +99,7 @@ internal sealed class SnapshotActorRig
         for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += step)
         {
             _rig.Advance(step);
-            Tell(SnapshotTick.Instance);
+            Tell(NodeTick.Instance);
         }
     }
 

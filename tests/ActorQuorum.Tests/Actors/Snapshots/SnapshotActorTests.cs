@@ -1,3 +1,4 @@
+using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Remoting.Messages;

@@ -1,5 +1,7 @@
+using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.Requests;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
@@ -48,7 +50,7 @@ public sealed class SnapshotExportTests
         RequestExport().Error.ShouldBe(QuorumError.Overloaded, "a caller that reads a snapshot counts too");
 
         reading[0].Export!.Dispose();
-        _rig.Tell(SnapshotTick.Instance);
+        _rig.Tell(NodeTick.Instance);
         RequestExport().Error.ShouldBeNull();
         RequestExport().Error.ShouldBe(QuorumError.Overloaded);
         _rig.Tell(new CancelExport(waiting[0].Request));
@@ -82,13 +84,13 @@ public sealed class SnapshotExportTests
         refused.Error.ShouldBe(QuorumError.Overloaded);
         refused.Message!.ShouldContain("2 snapshots of n1 are being read");
         first.Export!.Dispose();
-        _rig.Tell(SnapshotTick.Instance);
+        _rig.Tell(NodeTick.Instance);
         _rig.Files.Count.ShouldBe(2);
         RequestExport(3).ShouldAllBe(caller => caller.Error == null);
         _rig.Take(12);
         RequestExport().Error.ShouldBe(QuorumError.Overloaded, "the three callers read the second snapshot");
         second.Export!.Dispose();
-        _rig.Tell(SnapshotTick.Instance);
+        _rig.Tell(NodeTick.Instance);
         RequestExport().Error.ShouldBeNull();
     }
 
@@ -117,7 +119,7 @@ public sealed class SnapshotExportTests
         _rig.Log.Warnings.ShouldContain(
             line => line.Contains("is cancelling the export of its snapshot up to entry 9", StringComparison.Ordinal));
         slow.Export.Dispose();
-        _rig.Tell(SnapshotTick.Instance);
+        _rig.Tell(NodeTick.Instance);
         _rig.Files.Count.ShouldBe(1, "its file is deleted");
     }
 

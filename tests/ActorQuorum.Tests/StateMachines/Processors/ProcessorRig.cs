@@ -37,5 +37,5 @@ internal sealed class ProcessorRig
 
     public string? Value(string key, long revision = 0) => Find(key, revision)?.Value.ToStringUtf8();
 
-    public string Digest() => ContentDigest.Compute((KeyValueView)Store.View);
+    public string Digest() => ContentDigest.Compute(Store.View);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.KeyValues;
+using ActorQuorum.Log;
 using ActorQuorum.Processors;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -264,7 +265,7 @@ public sealed class ProcessorTests
     [Fact]
     public void The_processor_of_a_command_can_be_read_before_it_is_logged()
     {
-        IStateMachine store = new ProcessorRig(("known", (_, _) => default)).Store;
+        KeyValueStore store = new ProcessorRig(("known", (_, _) => default)).Store;
 
         store.Validate(ProcessFields.Encode("known", default), out var known).ShouldBeNull();
         store.Validate(ProcessFields.Encode("unknown", default), out var unknown).ShouldBeNull();
@@ -275,7 +276,7 @@ public sealed class ProcessorTests
 
     [Fact]
     public void The_processors_of_a_node_are_sorted_by_name() =>
-        ((IStateMachine)new ProcessorRig(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
+        ((KeyValueStore)new ProcessorRig(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store).Processors.ShouldBe(["B", "a", "b"]);
 
     [Fact]
     public void The_number_of_processors_is_limited()

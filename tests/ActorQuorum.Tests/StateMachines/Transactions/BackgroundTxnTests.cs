@@ -16,7 +16,7 @@ public sealed class BackgroundTxnTests
         for (var i = 0; i < KeyCount; i++) _store.Apply(1, Command.Encode(CommandKind.Put, Put($"k{i:0000}").RequestPut));
     }
 
-    private string Digest => ContentDigest.Compute((KeyValueView)_store.View);
+    private string Digest => ContentDigest.Compute(_store.View);
 
     [Fact]
     public void Readers_see_the_previous_state_until_the_transaction_is_complete()

@@ -53,7 +53,7 @@ public sealed class TxnModelTests
             foreach (var txn in script)
             {
                 var command = Command.Encode(CommandKind.Txn, txn);
-                var view = (KeyValueView)store.View;
+                var view = store.View;
                 var before = ContentDigest.Compute(view);
                 var result = store.Apply(1, command);
                 if (result.Code == Refusal.AnswerTooLarge.Code)
@@ -74,7 +74,7 @@ public sealed class TxnModelTests
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(20));
         rolledBack.ShouldBeGreaterThan(20, "the scripts reach the limit");
 
-        static string Digest(KeyValueStore store) => ContentDigest.Compute((KeyValueView)store.View);
+        static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
     }
 
     [Fact]

@@ -197,9 +197,9 @@ public sealed class TxnRefusalTests
 
     private void ShouldBeRefused(string error, TxnRequest txn, int code = 3)
     {
-        var before = ContentDigest.Compute((KeyValueView)_store.View);
+        var before = ContentDigest.Compute(_store.View);
         var result = Apply(Command.Encode(CommandKind.Txn, txn));
         (result.Code, result.Error).ShouldBe((code, error), $"{txn}");
-        ContentDigest.Compute((KeyValueView)_store.View).ShouldBe(before);
+        ContentDigest.Compute_store.View.ShouldBe(before);
     }
 }

@@ -1,0 +1,154 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting.Messages;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>Runs the Raft core. Passes inputs to it, and once per turn publishes its status and carries out its effects.</summary>
+internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCore core)
+    : TurnActor(context, node.Options.Limits.TurnMessages)
+{
+    private readonly NodeContext _context = context;
+    private readonly MessageLog _messages = new(node.ElectionLogger, node.Name, node.NameOf);
+    private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
+    private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
+    private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
+    private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
+    private bool _hasSnapshotArrived;
+    private long _lastSentToApply;
+
+    protected override void Handle(object message)
+    {
+        // The published index can include a snapshot that the core has not heard of yet.
+        var applied = Math.Min(node.View.State.AppliedIndex, _lastSentToApply);
+        if (applied > core.AppliedIndex) Step(new Applied(applied));
+        switch (message)
+        {
+            case Received received: OnReceived(received); break;
+            case Tick tick: OnTick(tick); break;
+            case RaftInput input: Step(input); break;
+            case RepairMember repair: Repair(repair); break;
+            case Inspection inspection: inspection.AddElection(core, _context.Now); break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void EndTurn()
+    {
+        var effects = core.EndTurn();
+        var before = node.View.Core;
+        var status = Publish(effects);
+        _messages.Sent(effects);
+
+        // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
+        foreach (var message in effects.Messages) Send(message);
+        if (effects.Persist is { } persist) _context.Storage.Tell(new PersistWork(persist, [.. effects.Accepted]));
+        if (effects.Apply is [.., var last])
+        {
+            _lastSentToApply = last.Index;
+            _context.Storage.Tell(new ApplyWork(effects.Apply));
+        }
+
+        SendToSnapshotActor(effects);
+        SendToNodeActor(effects, before, status);
+        foreach (var change in effects.RoleChanges)
+        {
+            _roles.Write(change);
+            node.Tally.RecordRoleChange(change);
+            node.View.Announce(change);
+        }
+
+        core.BeginTurn();
+    }
+
+    private void Step(RaftInput input)
+    {
+        core.Step(_context.Now, input);
+        _hasSnapshotArrived |= input is SnapshotArrived;
+    }
+
+    private void OnReceived(Received input)
+    {
+        _messages.Received(input.Message);
+        if (input.Message is HeartbeatReply reply)
+        {
+            node.Tally.FindPeer(reply.From)?.HeartbeatAnswered(reply.Round, _context.Now, node.Tally.RoundTripSeconds);
+            if (core.Role == Role.Leader && !node.Store.Processors.IsEmpty) _context.Node.Tell(new MemberAnswered(reply.From));
+            _troubles.Report(reply.From, reply.Trouble);
+        }
+
+        Step(input);
+    }
+
+    private void OnTick(Tick tick)
+    {
+        _context.Clock.Tell(ClockMessage.ElectionTicked);
+        Step(tick);
+        _identity.Check(core, _context.Now);
+        _troubles.Check(core, _context.Now);
+    }
+
+    private CoreStatus Publish(Effects effects)
+    {
+        var status = node.View.Core = CoreStatus.From(core);
+        if (effects.Configuration is { } configuration) node.View.ApplyConfiguration(configuration);
+        node.Tally.RecordStatus(status.Term, status.Leader, status.CommitIndex);
+        return status;
+    }
+
+    private void Send(RaftMessage message)
+    {
+        var peer = node.Tally.FindPeer(message.To);
+        if (message is Heartbeat heartbeat) peer?.HeartbeatSent(heartbeat.Round, _context.Now);
+        var wasSent = node.Peers.Send(message);
+        peer?.RecordSend(wasSent);
+    }
+
+    /// <summary>Orders the repair only if all voters are still reachable. A voter may have crashed since reporting its hash.</summary>
+    private void Repair(RepairMember repair)
+    {
+        if (core.AreAllVotersHealthy(_context.Now)) node.Peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
+    }
+
+    private void SendToSnapshotActor(Effects effects)
+    {
+        // Cancel obsolete transfers before starting new ones, because a follower can receive only one snapshot at a time.
+        if (_sendingSnapshotsTo.Count > 0) _sendingSnapshotsTo.RemoveWhere(TryWithdrawSnapshot);
+        foreach (var to in effects.SnapshotRequests)
+        {
+            _sendingSnapshotsTo.Add(to);
+            var follower = core.Followers.First(follower => follower.Id == to);
+            _context.Snapshots.Tell(new SendSnapshot(to, core.Term, follower.SnapshotIndex, follower.OutgrewRetention));
+        }
+
+        if (!_hasSnapshotArrived) return;
+        _hasSnapshotArrived = false;
+        _context.Snapshots.Tell(new SnapshotDecided(effects.InstallSnapshot));
+    }
+
+    /// <summary>Cancels a transfer if this node lost leadership, or if the follower caught up or was removed.</summary>
+    private bool TryWithdrawSnapshot(MemberId to)
+    {
+        foreach (var follower in core.Followers)
+            if (follower.Id == to && follower.IsSnapshotting)
+                return false;
+        _context.Snapshots.Tell(new WithdrawSnapshot(to));
+        return true;
+    }
+
+    private void SendToNodeActor(Effects effects, CoreStatus before, CoreStatus status)
+    {
+        var membership = effects.ChangesDone.Count == 0 && effects.ChangesRefused.Count == 0 && effects.Configuration is null
+            ? null
+            : new MembershipTurn([.. effects.ChangesDone], [.. effects.ChangesRefused], effects.Configuration);
+        if (membership is null && effects.Refused.Count == 0 && effects.Reads.Count == 0 && effects.RoleChanges.Count == 0
+            && (status.Role, status.Term, status.Leader) == (before.Role, before.Term, before.Leader))
+            return;
+        _context.Node.Tell(
+            new ElectionTurn([.. effects.Refused], [.. effects.Reads], [.. effects.RoleChanges], status) { Membership = membership });
+    }
+}

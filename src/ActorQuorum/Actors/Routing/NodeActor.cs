@@ -1,0 +1,136 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Duties.Compaction;
+using ActorQuorum.Duties.Leases;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Duties.Upgrades;
+using ActorQuorum.Hosting;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>Passes requests to the <see cref="RequestRouter"/>, and all other events to the duties.</summary>
+internal sealed class NodeActor : TurnActor
+{
+    private readonly NodeContext _context;
+    private readonly PendingRequests _pending;
+    private readonly DutyContext _dutyContext;
+    private readonly IDuty[] _duties;
+    private readonly RequestRouter _router;
+
+    public NodeActor(NodeContext context, NodeSetup node, PendingRequests pending)
+        : base(context, node.Options.Limits.TurnMessages)
+    {
+        (_context, _pending) = (context, pending);
+        var duty = _dutyContext = new(node, () => context.Now, message => FindReceiver(message).Tell(message));
+        var space = new SpaceAlarms(duty);
+        var leases = new LeaseKeeper(duty, () => space.HasRoom);
+
+        // The leases come after the other duties that can hold a request back, because admitting a request changes them.
+        _duties =
+        [
+            new MemberLinks(duty), new LevelRollout(duty), space, new ProcessorRollout(duty), leases, new AutoCompaction(duty),
+            new StateChecks(duty), new MemberSurveys(duty), new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
+        ];
+        _router = new(context, node, pending, _duties, leases);
+    }
+
+    protected override void Handle(object message)
+    {
+        switch (message)
+        {
+            case Request request: _router.Accept(request); break;
+            case RequestCancelled(var request): _pending.Remove(request); break;
+            case StateApplied applied: OnStateApplied(applied); break;
+            case ElectionTurn turn: OnElectionTurn(turn); break;
+            case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;
+            case FromPeer(var from, ForwardReply reply): _router.OnReply(from, reply); break;
+            case FromPeer(var from, RequestBatch(var forwards, var replies)):
+                foreach (var forward in forwards) _router.Accept(from, forward);
+                foreach (var reply in replies) _router.OnReply(from, reply);
+                break;
+            case FromPeer:
+                TellDuties(message);
+                _router.RouteWaiting();
+                break;
+            case DutyMessage: TellDuties(message); break;
+            case NodeTick: OnTick(); break;
+            case PeerLost(var peer):
+                _context.Election.Tell(new Unreachable(peer));
+                TellDuties(message);
+                _router.OnPeerLost(peer);
+                break;
+
+            // Nothing to do: the transport can already reply to this peer, which becomes a member once it appears in the log.
+            case UnknownPeerConnected: break;
+            case Inspection inspection: inspection.AddNode(_pending); break;
+            case StopNode(var stopped, var reason):
+                _router.Stop(reason);
+                stopped();
+                break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void EndTurn() => _router.Flush();
+
+    private IActorRef FindReceiver(object dutyWork) => dutyWork switch
+    {
+        AwaitIndexes or MeasureSpace => _context.Storage,
+        HashState => _context.Snapshots,
+        _ => _context.Election,
+    };
+
+    private void TellDuties(object message)
+    {
+        foreach (var duty in _duties) duty.Handle(message);
+    }
+
+    private void OnTick()
+    {
+        _context.Clock.Tell(ClockMessage.NodeTicked);
+        foreach (var duty in _duties) duty.Tick();
+        _router.Tick();
+    }
+
+    private void OnElectionTurn(ElectionTurn turn)
+    {
+        var isElected = _dutyContext.Update(turn.Status);
+        if (turn.Membership?.Configuration is { } configuration)
+        {
+            _dutyContext.Membership = configuration.Latest;
+            _pending.MemberCount = _dutyContext.MemberIds.Count();
+            TellDuties(configuration);
+        }
+
+        if (isElected) TellDuties(new Elected());
+        foreach (var change in turn.RoleChanges) TellDuties(change);
+        foreach (var refused in turn.Refused) _dutyContext.Continue(refused.RequestId, isRefused: true);
+        _router.OnElectionTurn(turn);
+    }
+
+    private void OnStateApplied(StateApplied applied)
+    {
+        TellDuties(applied);
+        foreach (var wait in applied.Waits)
+        {
+            if (wait.RequestId < 0) _dutyContext.Continue(wait.RequestId, isRefused: false);
+            else _router.OnWaitEnded(wait);
+        }
+
+        _router.RouteWaiting();
+        if (!applied.IsPaused) return;
+
+        // Resume after the other actors have run. A heartbeat passes through several Akka.Remote actors, and would otherwise wait for
+        // the StorageActor at each step.
+        if (EventLoop.Current is { } loop) loop.AfterPass(ResumeApplying);
+        else ResumeApplying();
+    }
+
+    private void ResumeApplying() => _context.Storage.Tell(ApplyMore.Instance);
+}

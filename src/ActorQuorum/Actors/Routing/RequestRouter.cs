@@ -1,0 +1,322 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Leases;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>Takes each request to the local core, the published state or the leader, and answers it exactly once.</summary>
+internal sealed class RequestRouter(NodeContext context, NodeSetup node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
+{
+    private readonly RequestOutbox _outbox = new(node.Peers, node.Memory);
+    private readonly List<Request> _reads = [];
+    private readonly List<(long RequestId, long Index)> _waits = [];
+    private ShutdownReason? _shutdown;
+    private MemberId _leader;
+
+    public void Accept(Request request)
+    {
+        string? processor = null;
+        if (_shutdown is { } reason)
+        {
+            request.ReplyTo.Fail(reason.Error, reason.Text);
+        }
+        else if (request.Kind == RequestKind.Command && node.Store.Validate(request.Payload, out processor) is { } rejection)
+        {
+            request.ReplyTo.Answer(rejection);
+        }
+        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false })
+        {
+            node.Tally.LinearizableReads++;
+            _reads.Add(request);
+        }
+        else
+        {
+            request.Processor = processor;
+            pending.Add(request, context.Now);
+            Route(request);
+        }
+    }
+
+    public void Accept(MemberId from, Forward forward)
+    {
+        node.Tally.ReceivedForwarded++;
+        var reply = new ReplyToPeer(_outbox, from, forward);
+        if (pending.IsFull)
+            reply.Fail(QuorumError.Overloaded, $"overloaded: {pending.Count} requests are pending on the leader; retry later");
+        else
+            Accept(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
+    }
+
+    /// <summary>Handles the leader's answer. A client gets it only once this node has applied what the answer depends on.</summary>
+    public void OnReply(MemberId from, ForwardReply reply)
+    {
+        node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
+        if (pending.Find(reply.RequestId) is not { Stage: RequestStage.Forwarded } request || request.ForwardedTo != from) return;
+        if (reply.Result is { } result) pending.KeepResult(request, result);
+        if (reply.Error is not { } error) AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
+
+        // After these two errors, the request had no effect, so it is safe to retry.
+        else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
+        else pending.Fail(request, error, reply.Detail ?? "the leader gave no reason");
+    }
+
+    public void OnElectionTurn(ElectionTurn turn)
+    {
+        var hasNewLeader = turn.Status.Leader != _leader && !turn.Status.Leader.IsNone;
+        _leader = turn.Status.Leader;
+        foreach (var refused in turn.Refused)
+        {
+            if (pending.Find(refused.RequestId) is not { } request) continue;
+            if (!refused.IsOverloaded) Requeue(request);
+            else
+                pending.Fail(request, QuorumError.Overloaded,
+                    "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
+        }
+
+        if (turn.Membership is { } membership) OnMembershipTurn(membership);
+        foreach (var ready in turn.Reads) OnReadsConfirmed(ready);
+
+        // A former leader may never answer. Commands are not retried, because they may have taken effect.
+        foreach (var request in hasNewLeader ? pending.GetForwarded() : [])
+            if (request.IsQuery && request.ForwardedTo != _leader)
+                pending.Defer(request);
+
+        // What the leader's own core has refused during a transfer waits for the next tick. Retrying now would be a busy loop.
+        if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
+    }
+
+    public void OnWaitEnded(EndedWait wait)
+    {
+        if (pending.Find(wait.RequestId) is not { } request) return;
+        if (wait.End == WaitEnd.Replaced)
+        {
+            Requeue(request);
+        }
+        else if (wait.End == WaitEnd.Unknown)
+        {
+            pending.Fail(request, QuorumError.OutcomeUnknown,
+                "a snapshot from the leader replaced the command's log entry; read the data before you retry");
+        }
+        else if (wait.Result is not { } result)
+        {
+            Answer(request);
+        }
+        else if (pending.Remove(request))
+        {
+            node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
+            if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, wait.Index);
+            else request.ReplyTo.Answer(result);
+        }
+    }
+
+    /// <summary>Retries the queries that were forwarded to a peer. Commands have an unknown outcome, because it may have them.</summary>
+    public void OnPeerLost(MemberId peer)
+    {
+        foreach (var request in pending.GetForwarded().Where(request => request.ForwardedTo == peer))
+        {
+            if (request.IsQuery) pending.Defer(request);
+            else
+                pending.Fail(request, QuorumError.OutcomeUnknown,
+                    $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
+        }
+    }
+
+    public void Tick()
+    {
+        _outbox.Tick();
+        pending.FailOverdue(context.Now, _leader);
+        RouteWaiting();
+    }
+
+    public void RouteWaiting()
+    {
+        if (_leader.IsNone && !node.View.IsDetached) return;
+        foreach (var request in pending.TakeWaiting()) Route(request);
+    }
+
+    /// <summary>Sends what the turn has collected.</summary>
+    public void Flush()
+    {
+        RouteReads();
+        if (_waits.Count > 0) context.Storage.Tell(new AwaitIndexes([.. _waits]));
+        _waits.Clear();
+        foreach (var unsent in _outbox.Flush())
+            if (pending.Find(unsent.RequestId) is { Stage: RequestStage.Forwarded } request)
+                pending.Defer(request);
+    }
+
+    public void Stop(ShutdownReason reason)
+    {
+        RouteReads();
+        _shutdown = reason;
+        foreach (var request in pending.All())
+        {
+            if (request.Stage == RequestStage.Waiting || request.IsQuery) pending.Fail(request, reason.Error, reason.Text);
+            else pending.Fail(request, QuorumError.OutcomeUnknown, reason.Unanswered);
+        }
+
+        _outbox.Flush();
+        _outbox.DropWaiting();
+    }
+
+    private static QuorumError ToError(MembershipRefusal refusal) => refusal switch
+    {
+        MembershipRefusal.ChangeInProgress => QuorumError.ChangeInProgress,
+        MembershipRefusal.AlreadyMember => QuorumError.AlreadyAMember,
+        MembershipRefusal.NoSuchMember => QuorumError.NoSuchMember,
+        MembershipRefusal.LearnerNotReady => QuorumError.LearnerBehind,
+        MembershipRefusal.NotLearner => QuorumError.NotALearner,
+        MembershipRefusal.LastVoter or MembershipRefusal.NoMajority => QuorumError.TooFewVoters,
+        MembershipRefusal.TooMany => QuorumError.TooManyMembers,
+        MembershipRefusal.Malformed => QuorumError.Refused,
+        _ => QuorumError.OutcomeUnknown,
+    };
+
+    /// <summary>Combines the reads of a turn into one request, because a single read index is valid for all of them.</summary>
+    private void RouteReads()
+    {
+        if (_reads.Count == 0) return;
+        var read = _reads.Count == 1 ? _reads[0] : new Request(
+            RequestKind.Query, Consistency.Linearizable, default, _reads[0].Timeout,
+            new SharedReply([.. _reads.Select(request => request.ReplyTo)]));
+        _reads.Clear();
+        pending.Add(read, context.Now);
+        Route(read);
+    }
+
+    /// <summary>Routes a request. If there is no leader, the request waits until one is elected or the deadline passes.</summary>
+    private void Route(Request request)
+    {
+        if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
+        {
+            Await(0, request);
+        }
+        else if (Admit(request) is { } hold)
+        {
+            if (hold.CanWait) pending.Defer(request, hold);
+            else pending.Fail(request, hold.Error, hold.Reason!);
+        }
+        else if (_leader == node.Self)
+        {
+            RouteToCore(request);
+        }
+        else if (request.IsForwarded)
+        {
+            pending.Fail(request, QuorumError.NoLeader, "this member is not the leader");
+        }
+        else if (node.View.IsDetached)
+        {
+            pending.Fail(request, QuorumError.NotAMember,
+                $"{node.Name} was removed from its cluster: send the request to a member, or add this node again");
+        }
+        else if (_leader.IsNone || !_outbox.Send(_leader, new Forward(
+            request.Id, request.Kind, request.Kind == RequestKind.Query ? default : request.Payload, request.Deadline - context.Now)))
+        {
+            pending.Defer(request);
+        }
+        else
+        {
+            node.Tally.Forwarded++;
+            (request.Stage, request.ForwardedTo) = (RequestStage.Forwarded, _leader);
+        }
+    }
+
+    private Hold? Admit(Request request)
+    {
+        foreach (var duty in duties)
+            if (duty.Admit(request) is { } hold)
+                return hold;
+        return null;
+    }
+
+    private void RouteToCore(Request request)
+    {
+        request.Stage = RequestStage.InCore;
+        if (request.Kind == RequestKind.Command)
+        {
+            node.Tally.Proposals++;
+            context.Election.Tell(new Propose(request.Id, request.Payload));
+        }
+        else if (request.IsQuery)
+        {
+            context.Election.Tell(new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
+        }
+        else if (MembershipChange.TryDecode(request.Payload.Span, out var change))
+        {
+            context.Election.Tell(new ChangeMembers(request.Id, change!));
+        }
+        else
+        {
+            pending.Fail(request, QuorumError.Refused,
+                $"a request of {request.Payload.Length} bytes is not a valid membership change; run the same release on all nodes");
+        }
+    }
+
+    /// <summary>For a forwarded query, the leader returns only the index, and the follower answers itself (dissertation §6.4).</summary>
+    private void OnReadsConfirmed(ReadReady ready)
+    {
+        foreach (var id in ready.RequestIds)
+        {
+            if (pending.Find(id) is not { } request) continue;
+
+            // A lease request always asks the StorageActor, whose answer follows the lease changes up to the index.
+            if (request.Kind == RequestKind.Lease) Await(ready.Index, request);
+            else if (request.ReplyTo is not ReplyToPeer follower) AnswerAt(ready.Index, request);
+            else if (pending.Remove(request)) follower.ReadAt(ready.Index);
+        }
+    }
+
+    private void OnMembershipTurn(MembershipTurn turn)
+    {
+        foreach (var done in turn.Done)
+            if (pending.Find(done.RequestId) is { } request && pending.Remove(request))
+                request.ReplyTo.Answer(new(0, null, node.View.State.View.Revision, done.Membership.Encode()));
+        foreach (var refused in turn.Refused)
+        {
+            if (pending.Find(refused.RequestId) is not { } request) continue;
+            if (refused.Refusal == MembershipRefusal.NotLeader) Requeue(request);
+            else if (refused.Refusal == MembershipRefusal.NotReady) pending.Defer(request);
+            else pending.Fail(request, ToError(refused.Refusal), refused.Text);
+        }
+    }
+
+    private void AnswerAt(long index, Request request)
+    {
+        if (node.View.State.AppliedIndex >= index) Answer(request);
+        else Await(index, request);
+    }
+
+    private void Await(long index, Request request)
+    {
+        request.Stage = RequestStage.InStorage;
+        _waits.Add((request.Id, index));
+    }
+
+    /// <summary>Answers a request whose index is applied.</summary>
+    private void Answer(Request request)
+    {
+        var result = request.Result ?? (request.Kind == RequestKind.Lease ? leases.Answer(request) : null);
+        if (result is null && request.Kind == RequestKind.Lease)
+        {
+            if (_leader == node.Self) pending.Defer(request);
+            else Requeue(request);
+            return;
+        }
+
+        pending.Remove(request);
+        if (result is null) request.ReplyTo.AnswerFrom(node.View.State.View);
+        else request.ReplyTo.Answer(result);
+    }
+
+    /// <summary>Retries a request that had no effect. A local one waits for the next leader, and a forwarded one goes back.</summary>
+    private void Requeue(Request request)
+    {
+        if (request.IsForwarded) pending.Fail(request, QuorumError.NoLeader, "this member is no longer the leader");
+        else pending.Defer(request);
+    }
+}

@@ -1,0 +1,46 @@
+using ActorQuorum.Files;
+using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Snapshots;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>The state of a snapshot that a leader sends to this node.</summary>
+internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
+{
+    public MemberId From { get; set; } = from;
+
+    public SnapshotOffer Offer { get; set; } = offer;
+
+    public string Path { get; } = path;
+
+    public IFile? File { get; set; }
+
+    public bool HasRoom { get; set; }
+
+    public bool IsOpen { get; set; }
+
+    /// <summary>Whether all bytes have arrived. The snapshot may not be verified or installed yet.</summary>
+    public bool IsComplete { get; set; }
+
+    /// <summary>The offset of the next expected chunk.</summary>
+    public long NextOffset { get; set; }
+
+    /// <summary>All bytes before this offset are in the file.</summary>
+    public long WrittenBytes { get; set; }
+
+    public long UnflushedBytes { get; set; }
+
+    public TimeSpan LastHeard { get; set; } = now;
+
+    public bool IsDiskFull { get; set; }
+
+    public string? Damage { get; set; }
+
+    /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
+    public string? Refusal { get; set; }
+
+    public SnapshotHeader? Head { get; set; }
+
+    public IStateRestore? Restore { get; set; }
+}

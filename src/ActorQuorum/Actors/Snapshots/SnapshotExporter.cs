@@ -1,0 +1,141 @@
+using ActorQuorum.NodeState;
+using ActorQuorum.Requests;
+using ActorQuorum.Snapshots;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>Exports snapshots. All waiting callers share the next snapshot, and the number of exports is limited.</summary>
+internal sealed class SnapshotExporter(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker)
+{
+    /// <summary>The maximum number of callers that wait for a snapshot or read one.</summary>
+    private const int MaxExports = 16;
+
+    /// <summary>The maximum number of exported snapshots on disk or in memory, including superseded ones.</summary>
+    private const int MaxExportedSnapshots = 2;
+
+    /// <summary>How often to check whether the disk has room to keep a superseded snapshot that is still being read.</summary>
+    private static readonly TimeSpan SpaceCheckPeriod = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly List<ExportRequest> _waiting = [];
+    private readonly List<ExportRequest> _drafted = [];
+    private readonly List<SnapshotExport> _exports = [];
+    private TimeSpan _waitingSince;
+    private TimeSpan _nextRoomCheck;
+
+    public bool HasWaiting => _waiting.Count > 0;
+
+    public bool IsBusy => HasWaiting || _exports.Count > 0;
+
+    private int ExportedSnapshotCount =>
+        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_drafted.Count > 0 ? 1 : 0);
+
+    public void OnExport(ExportRequest request)
+    {
+        var callers = _waiting.Count + _drafted.Count + _exports.Count;
+        if (callers >= MaxExports)
+        {
+            request.Failed(QuorumError.Overloaded,
+                $"overloaded: {callers} callers are already exporting a snapshot of {node.Name}; retry later");
+            return;
+        }
+
+        if (_waiting.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
+        {
+            request.Failed(
+                QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {node.Name} are being read; retry later");
+            return;
+        }
+
+        // All waiting callers get the same snapshot, which is started after their requests arrived.
+        if (_waiting.Count == 0) _waitingSince = context.Now;
+        _waiting.Add(request);
+        context.Storage.Tell(SnapshotRequested.Instance);
+    }
+
+    public void OnExportCancelled(ExportRequest request)
+    {
+        if (!_waiting.Remove(request)) _drafted.Remove(request);
+    }
+
+    /// <summary>Assigns the waiting callers to the snapshot that has just been started.</summary>
+    public void OnDraftStarted()
+    {
+        _drafted.AddRange(_waiting);
+        _waiting.Clear();
+    }
+
+    public void OnPlaced(SnapshotFile snapshot)
+    {
+        foreach (var request in _drafted)
+        {
+            _exports.Add(new(snapshot, disk.Snapshots.Open(snapshot), ended => context.Snapshots.Tell(new ExportEnded(ended))));
+            request.Ready(_exports[^1]);
+        }
+
+        EndDraft();
+    }
+
+    public void OnAbandoned(string why)
+    {
+        foreach (var request in _drafted) request.Failed(QuorumError.NoSpace, why);
+        CancelSupersededExports();
+        EndDraft();
+    }
+
+    public void OnExportEnded(SnapshotExport export)
+    {
+        _exports.Remove(export);
+        disk.Snapshots.Release(export.Snapshot);
+        disk.CleanUp();
+    }
+
+    public void Continue()
+    {
+        // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
+        if (_waiting.Count > 0 && taker.DraftIndex is null && context.Now - _waitingSince > s_startTimeout) FailWaiting();
+        if (!HasSupersededExports || context.Now < _nextRoomCheck) return;
+        _nextRoomCheck = context.Now + SpaceCheckPeriod;
+        var hasRoom = true;
+        disk.Run(() => hasRoom = disk.HasRoom(0), () =>
+        {
+            if (!hasRoom) CancelSupersededExports();
+        });
+    }
+
+    private void EndDraft()
+    {
+        _drafted.Clear();
+        _waitingSince = context.Now;
+    }
+
+    private void FailWaiting()
+    {
+        foreach (var request in _waiting)
+            request.Failed(QuorumError.TimedOut,
+                $"{node.Name} has not applied any entries yet; ask another member, or wait until this one has caught up");
+        _waiting.Clear();
+    }
+
+    private bool HasSupersededExports => _exports.Exists(IsSuperseded);
+
+    private bool IsSuperseded(SnapshotExport export) => export.Snapshot.Path != disk.Snapshots.Newest?.Path;
+
+    /// <summary>Cancels the export of superseded snapshots when the disk is full, to free their space.</summary>
+    private void CancelSupersededExports()
+    {
+        foreach (var export in _exports.FindAll(IsSuperseded))
+        {
+            if (export.Aborted.IsCancellationRequested) continue;
+            node.StorageLogger.LogWarning(
+                "{Node} is cancelling the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
+                + "and a newer one. Free some space, and save the snapshot again.",
+                node.Name, export.Head.Index);
+            export.Abort(
+                $"the disk of {node.Name} has no room for this snapshot and a newer one; free some space, and save the snapshot again");
+        }
+    }
+}

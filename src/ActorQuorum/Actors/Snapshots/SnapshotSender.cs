@@ -1,0 +1,295 @@
+using System.Buffers.Binary;
+using ActorQuorum.Core;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Files;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Snapshots;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>Sends a snapshot to a follower: an offer, then chunks. At most one window of chunks is unacknowledged.</summary>
+internal sealed class SnapshotSender(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker)
+{
+    /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
+    private const int MaxTransfers = 2;
+
+    /// <summary>
+    /// The maximum number of unacknowledged bytes per follower. A full window delays heartbeats by 21 ms on a 100 Mbit/s link.
+    /// </summary>
+    private const int WindowBytes = 256 << 10;
+
+    /// <summary>How many times the follower can report damaged or lost bytes before the leader gives up.</summary>
+    private const int MaxRetries = 4;
+
+    /// <summary>The minimum rate at which a follower is expected to verify a received snapshot.</summary>
+    private const double MinReadBytesPerSecond = 1 << 20;
+
+    private static readonly TimeSpan OfferPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ProgressTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly ByteRateLimiter _sendRate = new(node.SnapshotOptions.RateBytes);
+    private readonly SortedDictionary<MemberId, OutgoingTransfer> _transfers = [];
+    private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
+
+    public bool IsBusy => _transfers.Count > 0 || _queued.Count > 0;
+
+    /// <summary>
+    /// Queues a transfer, replacing any earlier transfer to the same follower. The core repeats a request only after it has learned the
+    /// outcome, or in a new term.
+    /// </summary>
+    public void OnSendSnapshot(SendSnapshot request)
+    {
+        if (_transfers.TryGetValue(request.To, out var former)) End(former);
+        if (request.OutgrewRetention) WarnOutgrown(request.To);
+        _queued[request.To] = request;
+        BeginQueued();
+    }
+
+    /// <summary>
+    /// Warns that a follower needs another snapshot. Under a steady load this can repeat forever, unless the operator changes the settings.
+    /// </summary>
+    private void WarnOutgrown(MemberId to) => node.StorageLogger.LogWarning(
+        "{Member} installed a snapshot, but needs another one: "
+        + "the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that are kept for it. "
+        + "If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, on all members. "
+        + "Alternatively, reduce the write load until the member has caught up.",
+        node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
+
+    /// <summary>Ends a transfer that the core no longer needs. The core is not notified.</summary>
+    public void OnWithdrawn(MemberId to)
+    {
+        _queued.Remove(to);
+        if (!_transfers.TryGetValue(to, out var transfer)) return;
+        End(transfer);
+        node.StorageLogger.LogInformation(
+            "{Node} stopped sending its snapshot to {Member}, which no longer needs it.", node.Name, node.NameOf(to));
+    }
+
+    public void BeginQueued()
+    {
+        var isMissing = false;
+        foreach (var request in _queued.Values.ToArray())
+        {
+            if (_transfers.Count == MaxTransfers) return;
+            if (disk.Snapshots.Newest is { } newest && newest.Header.Index >= request.MinIndex)
+            {
+                _queued.Remove(request.To);
+                Begin(request.To, request.Term, newest);
+            }
+            else
+            {
+                // A new snapshot is needed. Either none exists yet, or this in-memory node has only an outdated one, kept for a reader.
+                isMissing |= !(taker.DraftIndex >= request.MinIndex);
+            }
+        }
+
+        if (isMissing) context.Storage.Tell(SnapshotRequested.Instance);
+    }
+
+    /// <summary>Gives up the transfers that were waiting for a new snapshot.</summary>
+    public void FailQueued()
+    {
+        foreach (var to in _queued.Keys) context.Election.Tell(new SnapshotFailed(to));
+        _queued.Clear();
+    }
+
+    private void Begin(MemberId to, long term, SnapshotFile snapshot)
+    {
+        var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), context.Now);
+        _transfers[to] = transfer;
+        node.StorageLogger.LogInformation(
+            "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
+            node.Name, node.NameOf(to), snapshot.Header.Metadata.Index, snapshot.SizeBytes);
+        disk.Run(() => transfer.Id = ReadTransferId(transfer.File), () => transfer.IsReady = true);
+    }
+
+    /// <summary>Returns the transfer id, which is the first eight bytes of the hash at the end of the file.</summary>
+    private static ulong ReadTransferId(IFile file)
+    {
+        Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
+        file.Read(file.Length - hash.Length, hash);
+        return BinaryPrimitives.ReadUInt64LittleEndian(hash);
+    }
+
+    public void Continue()
+    {
+        if (_transfers.Count == 0) return;
+        var now = context.Now;
+        foreach (var transfer in _transfers.Values.ToArray())
+        {
+            if (now - transfer.LastHeard > Timeout)
+                Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
+            else if (now - transfer.LastProgress > GetProgressTimeout(transfer))
+                Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
+            else if (transfer.IsReady)
+                SendNext(transfer, now);
+        }
+    }
+
+    /// <summary>
+    /// How long a transfer may stall. There is a limit because other followers may be queued. A follower that has received all
+    /// bytes gets extra time to verify the snapshot.
+    /// </summary>
+    private static TimeSpan GetProgressTimeout(OutgoingTransfer transfer) => transfer.Acknowledged < transfer.SizeBytes
+        ? ProgressTimeout
+        : ProgressTimeout + TimeSpan.FromSeconds(transfer.SizeBytes / MinReadBytesPerSecond);
+
+    private void SendNext(OutgoingTransfer transfer, TimeSpan now)
+    {
+        // Send the offer again if an acknowledgment or the final confirmation is overdue. Either a message was lost or the
+        // follower is busy.
+        var isAwaited = transfer.Next > transfer.Acknowledged || transfer.Acknowledged == transfer.SizeBytes;
+        if (transfer.IsAnswered && isAwaited && now - transfer.LastAdvance > OfferPeriod) transfer.IsAnswered = false;
+        if (!transfer.IsAnswered)
+        {
+            Offer(transfer, now);
+            return;
+        }
+
+        var inFlightBytes = transfer.Next - transfer.Acknowledged;
+        var hasRoom = transfer.Next < transfer.SizeBytes
+            && (inFlightBytes == 0 || inFlightBytes + node.SnapshotOptions.ChunkSizeBytes <= WindowBytes);
+        if (transfer.IsReading || !hasRoom || !_sendRate.HasCapacity(now)) return;
+        transfer.IsReading = true;
+        var (offset, chunk) = (transfer.Next, new byte[Math.Min(node.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.Next)]);
+        disk.Run(() => transfer.File.Read(offset, chunk), () => OnRead(transfer, offset, chunk));
+    }
+
+    private void Offer(OutgoingTransfer transfer, TimeSpan now)
+    {
+        if (now < transfer.NextOffer) return;
+        var metadata = transfer.Snapshot.Header.Metadata;
+
+        // This fails until the connection is established, so each tick tries again.
+        if (node.Peers.Send(transfer.To, new SnapshotOffer(transfer.Id, transfer.Term, metadata.Index, metadata.Term, transfer.SizeBytes)))
+            transfer.NextOffer = now + OfferPeriod;
+    }
+
+    private void OnRead(OutgoingTransfer transfer, long offset, byte[] chunk)
+    {
+        transfer.IsReading = false;
+
+        // The transfer may have ended or restarted in the meantime.
+        if (!IsCurrent(transfer) || transfer.Next != offset) return;
+        if (!node.Peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
+        {
+            transfer.IsAnswered = false;
+            return;
+        }
+
+        _sendRate.Spend(chunk.Length);
+        transfer.Next += chunk.Length;
+    }
+
+    private bool IsCurrent(OutgoingTransfer transfer) => _transfers.GetValueOrDefault(transfer.To) == transfer;
+
+    public void OnProgress(MemberId from, SnapshotProgress progress)
+    {
+        if (!_transfers.TryGetValue(from, out var transfer) || !transfer.IsReady) return;
+        if (transfer.Id != progress.Transfer || progress.Offset > transfer.SizeBytes) return;
+        transfer.LastHeard = context.Now;
+        switch (progress.Receipt)
+        {
+            case SnapshotReceipt.Wanted: Advance(transfer, progress.Offset); break;
+            case SnapshotReceipt.Damaged: OnDamaged(transfer, progress); break;
+            case SnapshotReceipt.Arrived: OnDelivered(transfer); break;
+            case SnapshotReceipt.Refused: Fail(transfer, GetSanitizedDetail(progress)); break;
+            default: throw new InvalidOperationException($"unknown receipt {progress.Receipt}");
+        }
+    }
+
+    private void Advance(OutgoingTransfer transfer, long offset)
+    {
+        if (offset > transfer.Acknowledged) transfer.LastAdvance = transfer.LastProgress = context.Now;
+        if (transfer.IsAnswered)
+        {
+            transfer.Acknowledged = Math.Max(transfer.Acknowledged, offset);
+            return;
+        }
+
+        // This is the reply to an offer. Resume at the follower's offset, which moves backwards if the follower lost bytes.
+        if (offset < transfer.Acknowledged)
+        {
+            transfer.LastProgress = context.Now;
+            if (++transfer.Losses > MaxRetries)
+            {
+                Fail(transfer, $"it lost received bytes {transfer.Losses} times");
+                return;
+            }
+        }
+
+        transfer.IsAnswered = true;
+        transfer.LastAdvance = context.Now;
+        transfer.Acknowledged = transfer.Next = offset;
+    }
+
+    private void OnDamaged(OutgoingTransfer transfer, SnapshotProgress progress)
+    {
+        node.StorageLogger.LogWarning(
+            "A snapshot for {Member} was damaged in transit ({Reason}). Resending from byte {Offset}.",
+            node.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
+        if (IsDamagedOnDisk(transfer, progress))
+        {
+            DiscardSnapshot(transfer);
+            return;
+        }
+
+        if (++transfer.DamageReports > MaxRetries)
+        {
+            Fail(transfer, $"it was damaged {transfer.DamageReports} times");
+            return;
+        }
+
+        (transfer.IsAnswered, transfer.NextOffer) = (false, context.Now);
+    }
+
+    /// <summary>
+    /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to damaged bytes that the
+    /// follower kept from an earlier attempt. A second one means that this node's file is damaged.
+    /// </summary>
+    private static bool IsDamagedOnDisk(OutgoingTransfer transfer, SnapshotProgress damaged) =>
+        damaged.Offset == 0 && transfer.Acknowledged > 0 && ++transfer.DamagedTransfers > 1;
+
+    private void DiscardSnapshot(OutgoingTransfer transfer)
+    {
+        node.StorageLogger.LogError(
+            "The snapshot of {Node} up to entry {Index} is damaged on disk. Taking a new one. Check {Path} and the disk.",
+            node.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
+        disk.Snapshots.Discard(transfer.Snapshot);
+        Fail(transfer, "it is damaged on this node's disk");
+    }
+
+    /// <summary>Returns the follower's error text in a form that cannot forge log lines.</summary>
+    private static string GetSanitizedDetail(SnapshotProgress progress) =>
+        progress.Detail is { Length: > 0 } detail ? PeerGate.Sanitize(detail) : "it gave no reason";
+
+    private void OnDelivered(OutgoingTransfer transfer)
+    {
+        End(transfer);
+        node.StorageLogger.LogInformation(
+            "{Member} has the snapshot up to entry {Index}.", node.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
+        context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
+    }
+
+    private void Fail(OutgoingTransfer transfer, string why)
+    {
+        End(transfer);
+        node.StorageLogger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", node.NameOf(transfer.To), why);
+        context.Election.Tell(new SnapshotFailed(transfer.To));
+    }
+
+    private void End(OutgoingTransfer transfer)
+    {
+        _transfers.Remove(transfer.To);
+        // Close the file on the disk thread, because a read may still be in progress there.
+        disk.Run(transfer.File.Dispose);
+        disk.Snapshots.Release(transfer.Snapshot);
+        BeginQueued();
+        disk.CleanUp();
+    }
+}

@@ -1,0 +1,106 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Hosting;
+using ActorQuorum.NodeState;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Writes the log on the disk thread. One batch is written while the next is collected, so a slow disk leads to larger batches. The disk
+/// thread itself reports a durable batch to the core, sends the messages that had to wait for it, and starts the next batch.
+/// </summary>
+internal sealed class LogWriter(NodeContext context, NodeSetup node)
+{
+    private readonly IDiskThread _disk = context.StartDisk("disk");
+    private readonly Lock _gate = new();
+    private List<PersistRequest> _next = [];
+    private List<PersistRequest> _writing = [];
+    private Action? _closed;
+
+    /// <summary>Whoever sets this flag may use the log and <see cref="_writing"/>, until the flag is cleared.</summary>
+    private bool _isBusy;
+
+    public int GatheringCount => _next.Count;
+
+    public int WritingCount => _writing.Count;
+
+    public void Add(PersistRequest persist)
+    {
+        lock (_gate)
+        {
+            if (_closed is null) _next.Add(persist);
+        }
+    }
+
+    /// <summary>Starts to write what was added, unless the disk is busy.</summary>
+    public void Start()
+    {
+        if (TryEnter()) WriteNext();
+    }
+
+    /// <summary>Writes a flush mark after the last batch. Returns false if the disk has other work.</summary>
+    public bool TryMark()
+    {
+        if (_next.Count > 0 || !TryEnter()) return false;
+        _disk.Run(node.Log.WriteSyncMark, Flush, WriteNext);
+        return true;
+    }
+
+    /// <summary>Writes what was added, closes the log cleanly, and then calls <paramref name="closed"/>.</summary>
+    public void Close(Action closed)
+    {
+        lock (_gate) _closed ??= closed;
+        Start();
+    }
+
+    private static bool IsEmpty(PersistRequest persist) => persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true };
+
+    private bool TryEnter()
+    {
+        lock (_gate) return !_isBusy && (_isBusy = true);
+    }
+
+    private void WriteNext()
+    {
+        lock (_gate)
+        {
+            _isBusy = _next.Count > 0 || _closed is not null;
+            if (!_isBusy) return;
+            (_writing, _next) = (_next, _writing);
+        }
+
+        // All earlier batches are durable, so a batch without changes is durable at once.
+        if (_writing.Count == 0) _disk.Run(node.Log.Close, node.Log.Dispose, _closed!);
+        else if (_writing.TrueForAll(IsEmpty)) OnDurable();
+        else _disk.Run(() => node.Log.Write(_writing), Flush, OnDurable);
+    }
+
+    private void Flush()
+    {
+        var startedAt = context.Now;
+        node.Log.Flush();
+        node.Tally.FsyncSeconds.Record((context.Now - startedAt).TotalSeconds);
+    }
+
+    private void OnDurable()
+    {
+        var last = _writing[^1];
+        node.View.LogSizeBytes = node.Log.SizeBytes;
+        node.Tally.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
+        context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
+        foreach (var persist in _writing)
+        {
+            foreach (var message in persist.OnceDurable)
+            {
+                var wasSent = node.Peers.Send(message);
+                node.Tally.FindPeer(message.To)?.RecordSend(wasSent);
+            }
+        }
+
+        // Segments that a snapshot covers are deleted on the snapshots' thread, so as not to delay the next flush.
+        if (node.Log.TakeTrimJob() is { } trim) context.Snapshots.Tell(new TrimLog(trim));
+        _writing.Clear();
+        WriteNext();
+    }
+}

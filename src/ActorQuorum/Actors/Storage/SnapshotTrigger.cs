@@ -1,0 +1,74 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Files;
+using ActorQuorum.NodeState;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>Decides when the node takes a snapshot, and captures the state for it.</summary>
+internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
+{
+    /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
+    private const int PauseFactor = 9;
+
+    /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
+    private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>The membership as of the last applied entry. Its position is updated only when needed.</summary>
+    private SnapshotMetadata _metadata = node.Storage.Durable.Snapshot;
+    private (long Index, long Term) _applied = (node.Storage.Durable.Snapshot.Index, node.Storage.Durable.Snapshot.Term);
+    private long _entriesSince;
+    private long _bytesSince;
+    private TimeSpan _workerTimeSince;
+    private bool _isCapturing;
+    private bool _isRequested;
+    private TimeSpan _notBefore;
+
+    private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
+
+    /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
+    private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.SizeBytes;
+
+    public void Add(Entry applied)
+    {
+        if (applied.Kind == EntryKind.Configuration) _metadata = Metadata.After([applied]);
+        _applied = (applied.Index, applied.Term);
+        _entriesSince++;
+        _bytesSince += applied.SizeBytes;
+    }
+
+    public void AddWorkerTime(TimeSpan time) => _workerTimeSince += time;
+
+    public void Request() => _isRequested = true;
+
+    public void OnEnded(TimeSpan duration) => (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
+
+    public void Restart(SnapshotMetadata metadata)
+    {
+        (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
+        (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
+    }
+
+    public void TakeIfDue()
+    {
+        if (_isCapturing || _applied.Index == 0 || !(_isRequested || IsDue())) return;
+        Restart(Metadata);
+        if (node.Snapshots is null && !_isRequested)
+        {
+            // A node without a disk keeps no snapshots. It creates one when a follower needs it.
+            context.Election.Tell(new SnapshotTaken(_applied.Index));
+            return;
+        }
+
+        (_isCapturing, _isRequested) = (true, false);
+        context.Snapshots.Tell(new TakeSnapshot(node.Store.Capture(), _metadata));
+    }
+
+    /// <summary>If the log has grown by half the quota, there is no pause between snapshots, because the log also takes memory.</summary>
+    private bool IsDue() =>
+        (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
+            || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
+        && (context.Now >= _notBefore || _bytesSince >= node.Store.QuotaBytes / 2);
+}

@@ -1,0 +1,24 @@
+using ActorQuorum.Auth;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Etcd;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Reads and changes the alarms of one type. The leader changes one at a time.</summary>
+internal sealed class ClusterAlarm(DutyContext context, AlarmType type)
+{
+    private readonly LeaderCommand _command = new(context);
+
+    public bool IsReady => _command.IsReady;
+
+    /// <summary>The members that have the alarm. <see cref="MemberId.None"/> stands for the whole cluster.</summary>
+    public IEnumerable<MemberId> Members =>
+        context.State.View.Alarms.Raised.Where(alarm => alarm.Type == type).Select(alarm => new MemberId(alarm.MemberId));
+
+    public void Change(MemberId member, bool isActive)
+    {
+        var action = isActive ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate;
+        var request = new AlarmRequest { Action = action, MemberID = member.Value, Alarm = type };
+        _command.Send(Command.Encode(CommandKind.ClusterAlarm, request, Caller.Process));
+    }
+}

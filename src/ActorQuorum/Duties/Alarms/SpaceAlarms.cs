@@ -1,0 +1,111 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Files;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// Raises and clears the NOSPACE alarm. A member that is low on space reports this once a second, and the leader refuses commands that
+/// consume space while the reports keep arriving. A stopped member's alarm therefore clears quickly, and a healthy cluster sends nothing.
+/// </summary>
+internal sealed class SpaceAlarms(DutyContext context) : IDuty
+{
+    /// <summary>The maximum command size while space is low. Large enough for any reasonable delete.</summary>
+    private const int MaxLowSpaceCommandBytes = 64 << 10;
+
+    private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a shortage report stays valid. This spans several report periods, because messages can be lost.</summary>
+    private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
+
+    private readonly NodeSetup _node = context.Node;
+    private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
+    private readonly SortedDictionary<MemberId, TimeSpan> _shortages = [];
+    private TimeSpan _nextReport;
+    private TimeSpan _leaderSince;
+    private bool _wasMemoryLow;
+
+    /// <summary>Whether this node's disk has room, and no member has reported a shortage.</summary>
+    public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
+
+    private bool IsMemoryLow => context.State.SizeBytes >= context.State.QuotaBytes;
+
+    /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
+    private bool IsFreeingMemory => context.State is var state && (state.IsFreeing || (context.IsLeading && state.SurplusRevision > 0));
+
+    public void Tick()
+    {
+        if (context.Now < _nextReport) return;
+        _nextReport = context.Now + s_reportPeriod;
+
+        // Ignore a brief memory shortage, because a compaction may resolve it.
+        var isMemoryLow = IsMemoryLow && !IsFreeingMemory;
+        Report(isMemoryLow && _wasMemoryLow);
+        _wasMemoryLow = isMemoryLow;
+    }
+
+    public void Handle(object message)
+    {
+        switch (message)
+        {
+            case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
+            case DiskSpaceChanged: Report(lacksMemory: false); break;
+            case FromPeer(var from, SpaceShortage) when context.IsLeading: _shortages[from] = context.Now; break;
+        }
+    }
+
+    /// <summary>Still admits deletes, compactions and the like. If a compaction will end the shortage, other commands wait.</summary>
+    public Hold? Admit(Request request)
+    {
+        if (request.Kind != RequestKind.Command || !context.IsLeading || (HasRoom && !IsMemoryLow)) return null;
+        var (disk, state) = (_node.View.DiskSpace, context.State);
+        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload))
+            return null;
+        var reason = disk != DiskSpace.Enough
+            ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
+            : !IsMemoryLow ? "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys"
+            : $"the store has {state.SizeBytes} bytes, and its quota is {state.QuotaBytes}; delete keys, or raise storage.quota";
+        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !IsMemoryLow));
+    }
+
+    private void Report(bool lacksMemory)
+    {
+        if (!lacksMemory && _node.View.DiskSpace == DiskSpace.Enough) _shortages.Remove(_node.Self);
+        else if (context.IsLeading) _shortages[_node.Self] = context.Now;
+        else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, SpaceShortage.Instance);
+        if (context.IsLeading) UpdateAlarms();
+    }
+
+    /// <summary>Proposes the next change needed to bring the stored alarms in line with the members' reports.</summary>
+    private void UpdateAlarms()
+    {
+        foreach (var (member, reportedAt) in _shortages.ToList())
+            if (context.Now - reportedAt > s_reportLifetime)
+                _shortages.Remove(member);
+        if (!_alarm.IsReady) return;
+        foreach (var member in _shortages.Keys.Except(_alarm.Members))
+        {
+            _node.StorageLogger.LogWarning(
+                "Alarm NOSPACE: the disk of {Member} is nearly full, or its store has reached storage.quota. "
+                + "The cluster refuses puts until there is space",
+                _node.NameOf(member));
+            _alarm.Change(member, isActive: true);
+            return;
+        }
+
+        // A new leader gives the other members time to report before it clears their alarms.
+        var hasHeardOthers = context.Now - _leaderSince > s_reportLifetime;
+        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasHeardOthers || member == _node.Self))
+        {
+            _node.StorageLogger.LogInformation("Alarm NOSPACE cleared for {Member}", _node.NameOf(member));
+            _alarm.Change(member, isActive: false);
+            return;
+        }
+    }
+}

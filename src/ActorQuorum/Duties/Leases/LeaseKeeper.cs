@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Features;
+using ActorQuorum.KeyValues;
+using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+
+namespace ActorQuorum.Duties.Leases;
+
+/// <summary>
+/// Expires leases, and answers keep-alives, on the leader. docs/state-machine.md explains why a lease never expires early.
+/// </summary>
+/// <param name="context">The node.</param>
+/// <param name="hasRoom">Whether the members have room for entries that are not essential.</param>
+internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDuty
+{
+    private const int LeasesPerExpiry = 100;
+
+    /// <summary>The maximum number of expiry commands per tick. This allows ten times etcd's rate of lease expirations.</summary>
+    private const int ExpiriesPerTick = 10;
+
+    private static readonly Hold s_waitForLog = new(QuorumError.NoLeader, Reason: null, CanWait: true);
+
+    private readonly LeaseClock _leases = new();
+    private readonly LeaseTimeRecorder _recorder = new();
+    private readonly LeaderCommand _times = new(context);
+
+    /// <summary>The term in which this node has restarted the timers of all leases.</summary>
+    private long _startedInTerm;
+
+    private bool KeepsLeases => context.IsLeading && _startedInTerm == context.Core.Term;
+
+    public void Tick()
+    {
+        if (!KeepsLeases) return;
+        for (var i = 0; i < ExpiriesPerTick; i++)
+            if (_leases.TakeExpired(context.Now, LeasesPerExpiry) is { IsEmpty: false } expired)
+                Expire(expired);
+        if (context.State.View.Level >= FeatureLevel.LeaseTimes && _times.IsReady
+            && _recorder.TakeCommand(_leases, context.Now, mayRecord: _leases.Count > 0 && hasRoom()) is { } command)
+        {
+            _times.Send(command, refused: () => _recorder.Refused(_leases));
+        }
+    }
+
+    public void Handle(object message)
+    {
+        switch (message)
+        {
+            // Start the timers once all earlier entries are applied, because one of them may erase a recorded time.
+            case Elected: context.WhenApplied(context.Core.LastIndex, Start); break;
+            case StateApplied { Leases: { } changes }:
+                _leases.Apply(changes, context.Now);
+                _recorder.Apply(changes);
+                context.Node.Tally.Leases = _leases.Count;
+                break;
+        }
+    }
+
+    /// <summary>Applies a keep-alive before leadership is confirmed, so that the lease does not expire during the confirmation.</summary>
+    public Hold? Admit(Request request)
+    {
+        if (!context.IsLeading) return null;
+        if (request.Kind == RequestKind.Command) NoteRevoke(request.Payload);
+        if (request.Kind != RequestKind.Lease) return null;
+        var mustWait = !KeepsLeases || (ReadId(request, out var kind) is { } id
+            && RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded);
+        return mustWait ? s_waitForLog : null;
+    }
+
+    /// <summary>
+    /// Answers a lease request. By now, a majority has confirmed leadership since the request arrived, and this node has applied
+    /// all entries that earlier leaders may have committed.
+    /// </summary>
+    /// <returns>Null if the request must be tried again.</returns>
+    public CommandResult? Answer(Request request)
+    {
+        if (!KeepsLeases) return null;
+        var revision = context.State.View.Revision;
+        if (ReadId(request, out var kind) is not { } id) return Refusal.UnknownCommand.At(revision);
+        var state = RenewOrFind(kind, id, out var ttlSeconds, out var grantedTtlSeconds);
+        if (state is LeaseState.Expiring or LeaseState.Recorded) return null;
+        if (kind == CommandKind.LeaseKeepAlive) context.Node.Tally.KeepAlives++;
+        return state == LeaseState.Unknown
+            ? Refusal.NoSuchLease.At(revision)
+            : new(0, null, revision, LeaseAnswers.Encode(id, ttlSeconds, grantedTtlSeconds));
+    }
+
+    private static long? ReadId(Request request, out CommandKind kind) =>
+        Command.TryDecode(request.Payload, out kind, out var message) && Command.IsForLeader(request.Payload)
+        && LeaseFields.Read(message, out var fields) is null
+            ? fields.Id
+            : null;
+
+    private void Start()
+    {
+        if (!context.IsLeading) return;
+        _startedInTerm = context.Core.Term;
+        _leases.Restart(context.Now);
+        _recorder.Restart(context.Now);
+    }
+
+    private void Expire(ImmutableArray<long> expired) => context.Propose(LeaseRequests.Expire(expired.AsSpan()), isRefused =>
+    {
+        if (isRefused) _leases.CancelExpiry(expired);
+        else context.Node.Tally.LeasesExpired += expired.Length;
+    });
+
+    private void NoteRevoke(ReadOnlyMemory<byte> command)
+    {
+        if (command.Span is [_, (byte)CommandKind.LeaseRevoke, ..] && Command.TryDecode(command, out _, out var message)
+            && LeaseFields.Read(message, out var fields) is null)
+        {
+            _leases.ExpectRevoke(fields.Id);
+        }
+    }
+
+    private LeaseState RenewOrFind(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
+    {
+        grantedTtlSeconds = 0;
+        if (kind == CommandKind.LeaseKeepAlive)
+        {
+            var renewed = _leases.Renew(id, context.Now, out ttlSeconds);
+            if (renewed == LeaseState.Recorded) _recorder.Erase(id);
+            return renewed;
+        }
+
+        var state = _leases.Find(id, context.Now, out grantedTtlSeconds, out var remaining);
+        ttlSeconds = (long)remaining.TotalSeconds;
+        return state;
+    }
+}

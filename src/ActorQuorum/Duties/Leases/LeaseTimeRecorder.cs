@@ -1,0 +1,84 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.KeyValues.Leases;
+
+namespace ActorQuorum.Duties.Leases;
+
+/// <summary>
+/// Decides when a leader writes the remaining time of idle leases to the log, and when it erases that time for a renewal. Without
+/// these records, a lease would never expire while leaders change more often than its TTL (docs/state-machine.md).
+/// </summary>
+internal sealed class LeaseTimeRecorder
+{
+    private const int LeasesPerCommand = 1000;
+
+    /// <summary>The pause between two searches for idle leases is the time since the election, divided by this number.</summary>
+    private const int PausesPerTenure = 4;
+
+    private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
+
+    private readonly Queue<long> _idle = [];
+    private readonly SortedSet<long> _renewed = [];
+    private List<LeaseTime> _proposed = [];
+    private TimeSpan _leaderSince;
+    private TimeSpan _lastSearch;
+
+    public void Restart(TimeSpan now)
+    {
+        _idle.Clear();
+        _renewed.Clear();
+        (_proposed, _leaderSince, _lastSearch) = ([], now, now);
+    }
+
+    /// <summary>Queues the erasure of a lease's time. A waiting keep-alive repeats this call, so a refused command is retried.</summary>
+    public void Erase(long id) => _renewed.Add(id);
+
+    /// <summary>Drops the queued erasures that the log has already made.</summary>
+    public void Apply(LeaseChanges changes)
+    {
+        if (_renewed.Count == 0) return;
+        foreach (var change in changes.Changes)
+            if (change.RemainingMilliseconds == 0)
+                _renewed.Remove(change.Id);
+    }
+
+    /// <summary>Returns the next command, or null. Call this method only after the previous command was applied or refused.</summary>
+    /// <param name="clock">The deadlines of the leases.</param>
+    /// <param name="now">The monotonic time.</param>
+    /// <param name="mayRecord">Whether new times may be recorded. Erasures are always allowed.</param>
+    public ReadOnlyMemory<byte>? TakeCommand(LeaseClock clock, TimeSpan now, bool mayRecord)
+    {
+        if (!mayRecord) _idle.Clear();
+        else if (_idle.Count == 0) Search(clock, now);
+        if (_renewed.Count == 0 && _idle.Count == 0) return null;
+        var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
+
+        // One command never erases and records the same lease, because a keep-alive could be answered between the two changes.
+        if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
+        else RecordIdle(clock, times, now);
+        return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
+    }
+
+    /// <summary>The last command is not in the log, so keep-alives need not wait for it.</summary>
+    public void Refused(LeaseClock clock)
+    {
+        foreach (var time in _proposed) clock.CancelRecording(time.Id);
+    }
+
+    private void RecordIdle(LeaseClock clock, List<LeaseTime> times, TimeSpan now)
+    {
+        for (var count = 0; count < LeasesPerCommand && _idle.TryDequeue(out var id); count++)
+            if (clock.BeginRecording(id, now) is { } time)
+                times.Add(time);
+    }
+
+    /// <summary>A new leader searches often and a stable leader rarely, so every term counts and a calm cluster writes little.</summary>
+    private void Search(LeaseClock clock, TimeSpan now)
+    {
+        var tenure = _lastSearch - _leaderSince;
+        var pause = TimeSpan.FromTicks(Math.Clamp(tenure.Ticks / PausesPerTenure, s_minPause.Ticks, s_maxPause.Ticks));
+        if (now - _lastSearch < pause) return;
+        _lastSearch = now;
+        foreach (var id in clock.FindIdle(now, pause / 2).Order()) _idle.Enqueue(id);
+    }
+}

@@ -1,0 +1,58 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>Keeps the connections to the other nodes in line with the membership.</summary>
+internal sealed class MemberLinks(DutyContext context) : IDuty
+{
+    /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
+    private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
+
+    private readonly NodeSetup _node = context.Node;
+    private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
+    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Node.Self)];
+
+    public void Tick()
+    {
+        if (_pendingDisconnects.Count == 0) return;
+        foreach (var (peer, due) in _pendingDisconnects.ToList())
+        {
+            if (context.Now < due || peer == context.Core.Leader) continue;
+            _pendingDisconnects.Remove(peer);
+            _node.Peers.Disconnect(peer);
+        }
+    }
+
+    public void Handle(object message)
+    {
+        if (message is ConfigurationInUse { Latest.Members.IsEmpty: false } configuration) Connect(configuration);
+        else if (message is PeerLost(var peer) && _node.Tally.FindPeer(peer) is { } tally) tally.ConnectionsLost++;
+    }
+
+    /// <summary>
+    /// Connects to all members of the latest configuration, committed or not, because a new member has to receive the log.
+    /// Disconnects a removed member only after the removal is committed and the core has notified the member.
+    /// </summary>
+    private void Connect(ConfigurationInUse configuration)
+    {
+        var peersToKeep = new SortedSet<MemberId>();
+        foreach (var member in configuration.Latest.Members.Concat(configuration.Departing))
+        {
+            if (member.Id == _node.Self) continue;
+            peersToKeep.Add(member.Id);
+            var known = _node.View.ToMemberInfo(member);
+            if (known.PeerAddress.Length > 0) _node.Peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
+            _node.Tally.AddPeer(member.Id, known.Name);
+            _pendingDisconnects.Remove(member.Id);
+        }
+
+        foreach (var peer in _connected)
+            if (!peersToKeep.Contains(peer) && configuration.IsCommitted)
+                _pendingDisconnects.TryAdd(peer, context.Now + s_disconnectDelay);
+            else
+                peersToKeep.Add(peer);
+        _connected = peersToKeep;
+    }
+}

@@ -1,0 +1,92 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>Asks all members for their status. The NodeActor calls <paramref name="Answer"/>, unless the node stops first.</summary>
+internal sealed record SurveyMembers(Action<ClusterSurvey> Answer) : DutyMessage;
+
+/// <summary>Asks the StorageActor to measure the free disk space.</summary>
+internal sealed record MeasureSpace;
+
+/// <summary>Collects the status of all members for the web page. This works on any node, even without a leader.</summary>
+internal sealed class MemberSurveys(DutyContext context) : IDuty
+{
+    /// <summary>The maximum number of concurrent surveys. Each open web page has at most one survey in progress.</summary>
+    private const int MaxSurveys = 16;
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(300);
+
+    private readonly NodeSetup _node = context.Node;
+    private readonly List<Survey> _surveys = [];
+    private readonly ElectionHistory _elections = new(context.Node.Self);
+    private long _lastSurvey;
+
+    public void Tick()
+    {
+        if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryComplete(context.Now));
+    }
+
+    public void Handle(object message)
+    {
+        switch (message)
+        {
+            case RoleChange change: _elections.Add(change, context.Now); break;
+            case SurveyMembers(var answer): Begin(answer); break;
+            case FromPeer(var from, SummaryRequest(var number)): _node.Peers.Send(from, new SummaryReply(number, Summarize())); break;
+            case FromPeer(var from, SummaryReply reply): OnReply(from, reply); break;
+        }
+    }
+
+    private void Begin(Action<ClusterSurvey> answer)
+    {
+        var survey = new Survey(++_lastSurvey, context.Now + s_timeout, members => answer(new(members, context.State.View.Alarms)));
+        foreach (var member in _node.View.Members)
+        {
+            // Do not query disconnected members. The transport reconnects to them on its own.
+            var isSelf = member.Id == _node.Self;
+            var isConnected = isSelf || _node.Peers.GetConnectionStatus(member.Id).IsConnected;
+            var isAsked = !isSelf && isConnected && _surveys.Count < MaxSurveys
+                && _node.Peers.Send(member.Id, new SummaryRequest(survey.Number));
+            survey.Add(
+                new(member, isConnected, isSelf ? Summarize() : null) { SupportedLevel = _node.GetSupportedLevel(member.Id) }, isAsked);
+        }
+
+        if (!survey.TryComplete(context.Now)) _surveys.Add(survey);
+    }
+
+    private void OnReply(MemberId from, SummaryReply reply)
+    {
+        _surveys.Find(survey => survey.Number == reply.Number)?.AddAnswer(from, reply.Summary);
+        Tick();
+    }
+
+    private NodeSummary Summarize()
+    {
+        // An idle node does not measure its free space, so request a measurement for the next summary.
+        context.Tell(new MeasureSpace());
+        var (state, core) = (context.State, _node.View.Core);
+        return new()
+        {
+            Version = ProductVersion.Text,
+            Role = core.Role,
+            Term = core.Term,
+            Leader = core.Leader,
+            CanVote = core.CanVote,
+            Trouble = core.Trouble,
+            CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
+            AppliedIndex = state.AppliedIndex,
+            Uptime = context.Now,
+            FreeBytes = _node.Disk?.FreeBytes,
+            StateSizeBytes = state.SizeBytes,
+            StateQuotaBytes = state.QuotaBytes,
+            Requests = _node.Tally.Requests,
+            WriteDurations = _node.Tally.ProposalSeconds.Counts,
+            FlushDurations = _node.Tally.FsyncSeconds.Counts,
+            Elections = _elections.RecordsAt(context.Now),
+        };
+    }
+}

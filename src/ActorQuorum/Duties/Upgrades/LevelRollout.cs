@@ -1,0 +1,81 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Features;
+using ActorQuorum.KeyValues;
+using ActorQuorum.NodeState;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Duties.Upgrades;
+
+/// <summary>
+/// Raises the cluster's feature level once every member supports a higher one, and holds back the commands that need it until then
+/// (docs/feature-levels.md).
+/// </summary>
+internal sealed class LevelRollout(DutyContext context) : IDuty
+{
+    private readonly NodeSetup _node = context.Node;
+    private readonly CommandSet _commands = context.Node.Store.Commands;
+    private readonly HashSet<MemberId> _loggedAsOlder = [];
+    private (long Term, int Level) _proposed;
+    private int _loggedLevel = FeatureLevel.Initial;
+
+    private int Level => context.State.View.Level;
+
+    /// <summary>Whether the cluster has reached the highest level of this release. If so, nothing is left to do.</summary>
+    private bool IsComplete => Level >= _commands.SupportedLevel;
+
+    public void Tick()
+    {
+        if (Level > _loggedLevel) _node.Logger.LogInformation("{Node} uses feature level {Level}", _node.Name, _loggedLevel = Level);
+        Raise();
+    }
+
+    public void Handle(object message)
+    {
+        if (message is Elected) Raise();
+    }
+
+    /// <summary>The level that this node has applied is committed, so every later entry follows it.</summary>
+    public Hold? Admit(Request request)
+    {
+        if (IsComplete || request.Kind != RequestKind.Command || _node.View.IsDetached) return null;
+        var needed = _commands.GetLevel(request.Payload);
+        return needed <= Level ? null : Explain(needed);
+    }
+
+    /// <summary>A command waits unless a member is known to be too old, because the level may be about to rise.</summary>
+    private Hold Explain(int needed)
+    {
+        MemberId[] lacking = [.. context.MemberIds.Where(member => !(_node.GetSupportedLevel(member) >= needed))];
+        var advice = lacking.Length > 0
+            ? $"run a release that supports it on {string.Join(", ", lacking.Select(_node.NameOf))}"
+            : "retry when the level has risen";
+        return new(
+            QuorumError.UpgradeNeeded, $"the request needs feature level {needed}, but the cluster is at level {Level}; {advice}",
+            CanWait: lacking.All(member => _node.GetSupportedLevel(member) is null));
+    }
+
+    private void Raise()
+    {
+        if (!context.IsLeading || IsComplete) return;
+        var level = _commands.SupportedLevel;
+        foreach (var member in context.MemberIds)
+        {
+            // A member that cannot be reached may come back with any release.
+            var supported = _node.GetSupportedLevel(member);
+            if (supported < _commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
+            level = Math.Min(level, supported ?? FeatureLevel.Initial);
+        }
+
+        // A leader that has just restarted may repeat an entry that it has not applied yet. The second entry has no effect.
+        if (level <= Level || (_proposed.Term == context.Core.Term && _proposed.Level >= level)) return;
+        _proposed = (context.Core.Term, level);
+        context.Propose(FeatureLevel.Encode(level), isRefused => _proposed = isRefused ? default : _proposed, EntryKind.FeatureLevel);
+    }
+
+    private void LogOlder(MemberId member, int level) => _node.Logger.LogInformation(
+        "{Member} supports only feature level {Level}. Upgrade it, so that the cluster can use level {Supported}",
+        _node.NameOf(member), level, _commands.SupportedLevel);
+}

@@ -1,0 +1,12 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.NodeState;
+
+/// <summary>An immutable copy of the Raft core's state, published for the rest of the node.</summary>
+internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, bool CanVote)
+{
+    public MemberTrouble Trouble { get; init; }
+
+    public static CoreStatus From(RaftCore core) =>
+        new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote) { Trouble = core.Trouble };
+}

@@ -1,0 +1,105 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Files;
+using ActorQuorum.KeyValues;
+using ActorQuorum.Log;
+using ActorQuorum.Metrics;
+using ActorQuorum.Remoting;
+using ActorQuorum.Runtime;
+using ActorQuorum.Snapshots;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.NodeState;
+
+/// <summary>The parts of one running node, which its actors and duties share. Production and the simulator both create it.</summary>
+internal sealed class NodeSetup(
+    NodeOptions options, ClusterIdentity identity, NodeStorage storage, KeyValueStore store, IPeers peers, Func<string, ILogger> getLogger)
+{
+    public NodeOptions Options => options;
+
+    public MemberId Self => identity.Self.Id;
+
+    public string Name => identity.Self.Name;
+
+    public NodeStorage Storage => storage;
+
+    /// <summary>The state machine. Only the StorageActor may change it. Others read <see cref="NodeView.State"/>.</summary>
+    public KeyValueStore Store => store;
+
+    public IPeers Peers => peers;
+
+    public NodeView View { get; } =
+        new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0));
+
+    public ulong Seed { get; init; }
+
+    /// <summary>
+    /// A random start for the numbers of requests, so that a late answer to an earlier process matches no new request. The highest bits
+    /// are zero, so that later numbers stay within the wire format's limit.
+    /// </summary>
+    public long FirstNumber => (long)(Seed >> 4);
+
+    public ILogStore Log { get; init; } = storage.Log;
+
+    /// <summary>Null if the node does not persist snapshots.</summary>
+    public SnapshotFiles? Snapshots { get; init; } = storage.Snapshots;
+
+    public SnapshotOptions SnapshotOptions { get; } = options.Snapshot.LimitToQuota(store.QuotaBytes);
+
+    /// <summary>Null if there is no disk.</summary>
+    public DiskGauge? Disk { get; init; }
+
+    /// <summary>Restarts the node with an empty state, because its state is damaged.</summary>
+    public Action? Repair { get; init; }
+
+    /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation above the given one.</summary>
+    public Action<ulong>? ReplaceDirectory { get; init; }
+
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
+
+    public NodeTally Tally { get; init; } = new();
+
+    public ILogger Logger { get; } = getLogger("ActorQuorum.Node");
+
+    public ILogger StorageLogger { get; } = getLogger("ActorQuorum.Storage");
+
+    /// <summary>The logger for roles, votes and replication.</summary>
+    public ILogger ElectionLogger { get; } = getLogger("ActorQuorum.Election");
+
+    public string NameOf(MemberId member) => View.NameOf(member);
+
+    /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
+    public int? GetSupportedLevel(MemberId member) => member == Self ? store.Commands.SupportedLevel : peers.GetSupportedLevel(member);
+
+    public RaftOptions ToRaftOptions() => new()
+    {
+        Self = Self,
+        Incarnation = storage.Incarnation,
+        Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
+        IsJoining = identity.IsJoining || storage.IsReset,
+        Contact = ToContact(identity.Self),
+        Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
+        Heartbeat = options.Election.Heartbeat,
+        ElectionTimeout = options.Election.Timeout,
+        Seed = Seed,
+        AppendSizeBytes = options.Limits.AppendSizeBytes,
+        AppendWindow = options.Limits.AppendWindow,
+        CatchUpRateBytes = options.Limits.CatchUpRateBytes,
+        ApplyWindow = options.Limits.ApplyWindow,
+        TrailingEntries = SnapshotOptions.TrailingEntries,
+        TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,
+        HeldEntries = SnapshotOptions.HeldEntries,
+        HeldSizeBytes = SnapshotOptions.HeldSizeBytes,
+
+        // Twice the total size of the requests that can be pending. The limit is reached only if abandoned requests pile up in the log.
+        UncommittedSizeBytes = 2 * options.Limits.PendingSizeBytes * identity.Members.Count,
+    };
+
+    private static MemberContact ToContact(MemberInfo member)
+    {
+        var contact = new MemberContact(member.Name, member.PeerAddress, member.ClientAddress);
+        return contact.IsWithinBounds ? contact : MemberContact.Unknown;
+    }
+}

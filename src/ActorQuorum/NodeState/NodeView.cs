@@ -1,0 +1,153 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Features;
+using ActorQuorum.Files;
+using ActorQuorum.KeyValues;
+using ActorQuorum.Metrics;
+using ActorQuorum.Roles;
+
+namespace ActorQuorum.NodeState;
+
+/// <summary>What a node's actors publish. Each value has one writer, and any thread can read it.</summary>
+internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first)
+{
+    private volatile IReadOnlyList<MemberInfo>? _members;
+    private volatile bool _isDetached;
+    private volatile int _mostMembers;
+    private bool _wasMember;
+    private volatile CoreStatus _core = new(Role.Follower, 0, MemberId.None, 0, 0, false);
+    private volatile PublishedState _state = first;
+    private volatile DiskSpace _diskSpace;
+    private readonly Lock _announceLock = new();
+    private bool _isSilent;
+
+    /// <summary>Raised by the ElectionActor when the role, term or leader changes.</summary>
+    public event Action<RoleChange>? RoleChanged;
+
+    /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
+    public event Action? MembersChanged;
+
+    public IReadOnlyList<MemberInfo> Members => _members ?? firstMembers;
+
+    /// <summary>
+    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
+    /// still be doing a leader's work.
+    /// </summary>
+    public int MostMembers => Math.Max(_mostMembers, Members.Count);
+
+    /// <summary>The state of the Raft core after the ElectionActor's last turn.</summary>
+    public CoreStatus Core
+    {
+        get => _core;
+        set => _core = value;
+    }
+
+    /// <summary>The state machine. The StorageActor publishes it before it reports a result or wakes a watch.</summary>
+    public PublishedState State
+    {
+        get => _state;
+        set => _state = value;
+    }
+
+    public DiskSpace DiskSpace
+    {
+        get => _diskSpace;
+        set => _diskSpace = value;
+    }
+
+    public long LogSizeBytes { get; set; }
+
+    public NodeStatus Status
+    {
+        get
+        {
+            // An installed snapshot is published before the core has heard of it.
+            var (state, core) = (State, Core);
+            return new()
+            {
+                ClusterId = clusterId,
+                Self = GetSelf(Members),
+                Members = Members,
+                Role = core.Role,
+                Term = core.Term,
+                Leader = core.Leader,
+                LastIndex = Math.Max(core.LastIndex, state.AppliedIndex),
+                CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
+                AppliedIndex = state.AppliedIndex,
+                Revision = state.View.Revision,
+                LogSizeBytes = LogSizeBytes,
+                StateSizeBytes = state.SizeBytes,
+                StateQuotaBytes = state.QuotaBytes,
+                CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
+                Trouble = core.Trouble,
+                FeatureLevel = state.View.Level,
+            };
+        }
+    }
+
+    public string NameOf(MemberId id)
+    {
+        foreach (var member in Members)
+            if (member.Id == id)
+                return member.Name;
+        foreach (var member in firstMembers)
+            if (member.Id == id)
+                return member.Name;
+        return id.IsNone ? "nobody" : id.ToString();
+    }
+
+    public IReadOnlyList<MemberInfo> FirstMembers => firstMembers;
+
+    /// <summary>Whether the leader could be a new member that this node has not heard of.</summary>
+    public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
+
+    /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
+    public bool IsDetached => _isDetached;
+
+    /// <summary>Adopts the members of a committed configuration. Until the first commit, members come from the node's settings.</summary>
+    public void ApplyConfiguration(ConfigurationInUse configuration)
+    {
+        _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
+        if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
+        _members = [.. configuration.Latest.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+
+        // A joining node may replay a configuration from before it was added. That is not a removal.
+        _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
+        _wasMember |= configuration.Latest.Find(self.Id) is not null;
+        MembersChanged?.Invoke();
+    }
+
+    /// <summary>Converts a member from the log, filling in missing details from the configured members.</summary>
+    public MemberInfo ToMemberInfo(ClusterMember member)
+    {
+        var configured = firstMembers.FirstOrDefault(other => other.Id == member.Id);
+        var contact = member.Contact.Or(new(configured?.Name ?? "", configured?.PeerAddress ?? "", configured?.ClientAddress ?? ""));
+        return new(member.Id, contact.Name, contact.PeerAddress, contact.ClientAddress) { IsLearner = member.IsLearner };
+    }
+
+    private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)
+    {
+        foreach (var member in members)
+            if (member.Id == self.Id)
+                return self with { IsLearner = member.IsLearner };
+        return self;
+    }
+
+    public ScriptRole RoleAt(RoleChange change) =>
+        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
+
+    /// <summary>Notifies the listeners, unless <see cref="Silence"/> was called.</summary>
+    public void Announce(RoleChange change)
+    {
+        lock (_announceLock)
+        {
+            if (!_isSilent) RoleChanged?.Invoke(change);
+        }
+    }
+
+    /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
+    public void Silence()
+    {
+        lock (_announceLock) _isSilent = true;
+    }
+}

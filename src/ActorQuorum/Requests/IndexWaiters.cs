@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.KeyValues.Leases;
+
+namespace ActorQuorum.Requests;
+
+internal enum WaitEnd
+{
+    /// <summary>The index is applied. For a command, the entry was its own.</summary>
+    Applied,
+
+    /// <summary>Another entry was committed at the command's index, so the command can never take effect (Raft §5.3).</summary>
+    Replaced,
+
+    /// <summary>A snapshot covers the command's index, so this node cannot tell whether the command took effect.</summary>
+    Unknown,
+}
+
+/// <summary>How a request's wait for an index has ended. Only an applied command has a result.</summary>
+internal readonly record struct EndedWait(long RequestId, WaitEnd End, long Index, CommandResult? Result = null);
+
+/// <summary>The StorageActor has applied entries or installed a snapshot, and has published the new state.</summary>
+/// <param name="Leases">The leases that were granted or removed, or null. Handle them before the waits.</param>
+/// <param name="Waits">The waits that have ended.</param>
+/// <param name="IsPaused">Whether more entries are waiting. They follow once these results are sent, so that none pile up.</param>
+internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWait> Waits, bool IsPaused = false);
+
+/// <summary>The one place that knows which request waits for which log index.</summary>
+internal sealed class IndexWaiters
+{
+    /// <summary>
+    /// Limits the reads of clients. So many pile up only on a node that has long stopped applying, where more would time out anyway.
+    /// The size of the uncommitted log limits the commands.
+    /// </summary>
+    private const int MaxReads = 1 << 20;
+
+    private readonly PriorityQueue<Accepted, long> _commands = new();
+    private readonly PriorityQueue<long, long> _reads = new();
+    private readonly ImmutableArray<EndedWait>.Builder _ended = ImmutableArray.CreateBuilder<EndedWait>();
+
+    public int ReadCount => _reads.Count;
+
+    /// <summary>Adds a command that this node has appended to its log as the leader.</summary>
+    public void AddCommand(Accepted accepted) => _commands.Enqueue(accepted, accepted.Index);
+
+    /// <summary>Adds a request that needs the state at an index or later. Duties have negative ids.</summary>
+    public void AddRead(long requestId, long index)
+    {
+        if (_reads.Count < MaxReads || requestId < 0) _reads.Enqueue(requestId, index);
+    }
+
+    /// <summary>Whether a command waits for the next entry to apply.</summary>
+    public bool IsAwaited(long index) => _commands.TryPeek(out _, out var first) && first == index;
+
+    public void EndCommands(Entry applied, CommandResult? result)
+    {
+        while (IsAwaited(applied.Index) && _commands.Dequeue() is var (id, index, term))
+            _ended.Add(term == applied.Term ? new(id, WaitEnd.Applied, index, result) : new(id, WaitEnd.Replaced, index));
+    }
+
+    /// <summary>Returns the waits that have ended since the last call. A command that was skipped lies within a snapshot.</summary>
+    public ImmutableArray<EndedWait> TakeEnded(long appliedIndex)
+    {
+        while (_commands.TryPeek(out _, out var index) && index <= appliedIndex)
+            _ended.Add(new(_commands.Dequeue().RequestId, WaitEnd.Unknown, index));
+        while (_reads.TryPeek(out _, out var index) && index <= appliedIndex) _ended.Add(new(_reads.Dequeue(), WaitEnd.Applied, index));
+        var ended = _ended.ToImmutable();
+        _ended.Clear();
+        return ended;
+    }
+}

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
+using ActorQuorum.Runtime;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>
+/// A node's unanswered requests. Each completes exactly once: with a result, with an error or by cancellation.
+/// </summary>
+internal sealed class PendingRequests(NodeSetup node)
+{
+    private readonly LimitOptions _limits = node.Options.Limits;
+    private readonly Dictionary<long, Request> _byId = [];
+    private readonly SortedDictionary<long, Request> _waiting = [];
+    private long _lastId = node.FirstNumber;
+    private long _sizeBytes;
+
+    /// <summary>No request is overdue before this time, so most ticks need not look at the requests.</summary>
+    private TimeSpan _firstDeadline = TimeSpan.MaxValue;
+
+    /// <summary>The cluster size. The limits scale with it, because every member can forward its requests to this node.</summary>
+    public int MemberCount { get; set; } = node.View.Members.Count;
+
+    public long MaxRequests => (long)_limits.PendingRequests * MemberCount;
+
+    public int Count => _byId.Count;
+
+    /// <summary>
+    /// Whether the limit is reached. This can happen even though each member limits its own requests: when clients cancel, their
+    /// member admits new requests while the old ones are still pending on the leader.
+    /// </summary>
+    public bool IsFull => _byId.Count >= MaxRequests || _sizeBytes >= _limits.PendingSizeBytes * MemberCount;
+
+    public int WaitingCount => _waiting.Count;
+
+    public void Add(Request request, TimeSpan now)
+    {
+        request.Id = ++_lastId;
+        request.Deadline = now + request.Timeout;
+        if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
+        _byId.Add(request.Id, request);
+        _sizeBytes += request.Payload.Length;
+    }
+
+    public Request? Find(long id) => _byId.GetValueOrDefault(id);
+
+    /// <summary>Defers a request until it can be routed again, typically when a leader is known.</summary>
+    public void Defer(Request request, Hold? hold = null)
+    {
+        (request.Stage, request.Hold) = (RequestStage.Waiting, hold);
+        _waiting[request.Id] = request;
+    }
+
+    /// <summary>Removes and returns the deferred requests, oldest first.</summary>
+    public ImmutableArray<Request> TakeWaiting()
+    {
+        if (_waiting.Count == 0) return [];
+        ImmutableArray<Request> waiting = [.. _waiting.Values];
+        _waiting.Clear();
+        return waiting;
+    }
+
+    /// <summary>Keeps the leader's result until this node has applied the command. A large one is charged to the memory budget.</summary>
+    public void KeepResult(Request request, CommandResult result) => request.Result =
+        result.Payload.Length <= MemoryBudget.SmallBytes || node.Memory.TryTake(result.Payload.Length)
+            ? result
+            : Refusal.AnswerLost.At(result.Revision);
+
+    /// <summary>Returns false if the request has already completed.</summary>
+    public bool Remove(Request request)
+    {
+        if (!_byId.Remove(request.Id)) return false;
+
+        // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
+        if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
+        if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) node.Memory.Return(sizeBytes);
+        _sizeBytes -= request.Payload.Length;
+        return true;
+    }
+
+    public void Fail(Request request, QuorumError error, string message)
+    {
+        if (!Remove(request)) return;
+        node.Tally.RecordFailure(error);
+        request.ReplyTo.Fail(error, message);
+    }
+
+    public void FailOverdue(TimeSpan now, MemberId leader)
+    {
+        if (now < _firstDeadline) return;
+        _firstDeadline = TimeSpan.MaxValue;
+        foreach (var request in All())
+        {
+            if (request.Deadline > now)
+            {
+                if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
+                continue;
+            }
+
+            var (error, message) = ExplainTimeout(request, leader, $"{request.Timeout.TotalSeconds:0.###} s");
+            Fail(request, error, message);
+        }
+    }
+
+    public ImmutableArray<Request> GetForwarded() => [.. _byId.Values.Where(request => request.Stage == RequestStage.Forwarded)];
+
+    public ImmutableArray<Request> All() => [.. _byId.Values];
+
+    private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
+    {
+        { Stage: RequestStage.Waiting, Hold: { Reason: { } reason } hold } when !leader.IsNone => (hold.Error, reason),
+        { Stage: RequestStage.Waiting } when !leader.IsNone && leader != node.Self => (QuorumError.LeaderUnreachable,
+            $"the leader {node.NameOf(leader)} could not be reached within {timeout}; check the network between this node and the leader"),
+        { Stage: RequestStage.Waiting } => (QuorumError.NoLeader,
+            $"no leader could be reached within {timeout}; check that a majority of the members is running and connected"),
+        { IsQuery: true } => (QuorumError.TimedOut, $"no answer within {timeout}; you can safely retry the request"),
+        { Result: not null } => (QuorumError.OutcomeUnknown,
+            $"the leader has applied the command, but {node.Name} has not caught up within {timeout}; read the data on another member"),
+        _ => (QuorumError.OutcomeUnknown,
+            $"no answer within {timeout}; the command may or may not take effect: read the data before you retry"),
+    };
+}

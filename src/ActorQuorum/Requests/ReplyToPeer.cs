@@ -1,0 +1,24 @@
+using System.Diagnostics;
+using ActorQuorum.KeyValues;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>
+/// Answers a request that a follower forwarded. If a reply cannot be sent, the connection is closed, which the follower notices.
+/// </summary>
+internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forward forward) : IReplyTo
+{
+    public void Answer(CommandResult result) => Answer(result, index: 0);
+
+    /// <summary>Sends the result of an entry. The follower passes it on once it has applied that entry too.</summary>
+    public void Answer(CommandResult result, long index) =>
+        outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null) { AppliedIndex = index });
+
+    public void AnswerFrom(KeyValueView view) => throw new UnreachableException("a follower answers its queries from its own state");
+
+    public void Fail(QuorumError error, string message) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, error, message));
+
+    /// <summary>Sends the read index. The follower answers the query itself once it has applied that index.</summary>
+    public void ReadAt(long index) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, null, null, index));
+}

@@ -1,0 +1,73 @@
+using ActorQuorum.KeyValues;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>Receives the answer to a request. The NodeActor makes exactly one call per request, and the call must not block.</summary>
+internal interface IReplyTo
+{
+    void Answer(CommandResult result);
+
+    /// <summary>Provides the state from which to answer the query.</summary>
+    void AnswerFrom(KeyValueView view);
+
+    void Fail(QuorumError error, string message);
+}
+
+internal enum RequestStage
+{
+    /// <summary>Waiting for a leader, or for information that the leader needs. The request has had no effect so far.</summary>
+    Waiting,
+
+    /// <summary>Handed to this node's core. A command keeps this stage until it is applied.</summary>
+    InCore,
+
+    /// <summary>A confirmed read, or a command that the leader has applied, waiting for this node's state machine.</summary>
+    InStorage,
+
+    /// <summary>Sent to the leader.</summary>
+    Forwarded,
+}
+
+/// <summary>Why a request cannot go on.</summary>
+/// <param name="Error">The error for the caller.</param>
+/// <param name="Reason">Its text. Null if there is nothing to say but that no leader was ready.</param>
+/// <param name="CanWait">Whether the request is tried again until its deadline. If not, it fails now.</param>
+internal sealed record Hold(QuorumError Error, string? Reason, bool CanWait);
+
+/// <summary>A request from a client of this node, or one that a follower forwarded.</summary>
+internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, TimeSpan timeout, IReplyTo replyTo)
+{
+    public long Id { get; set; }
+
+    public RequestKind Kind { get; } = kind;
+
+    /// <summary>Whether the request adds nothing to the log, which makes it safe to retry.</summary>
+    public bool IsQuery => Kind is RequestKind.Query or RequestKind.Lease;
+
+    public Consistency Consistency { get; } = consistency;
+
+    public ReadOnlyMemory<byte> Payload { get; } = payload;
+
+    public TimeSpan Timeout { get; } = timeout;
+
+    public IReplyTo ReplyTo { get; } = replyTo;
+
+    /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
+    public bool IsForwarded { get; init; }
+
+    public string? Processor { get; set; }
+
+    public TimeSpan Deadline { get; set; }
+
+    public RequestStage Stage { get; set; }
+
+    /// <summary>Why a duty holds the request back, while <see cref="Stage"/> is <see cref="RequestStage.Waiting"/>.</summary>
+    public Hold? Hold { get; set; }
+
+    /// <summary>The leader's result of a forwarded command, while <see cref="Stage"/> is <see cref="RequestStage.InStorage"/>.</summary>
+    public CommandResult? Result { get; set; }
+
+    /// <summary>The leader it was sent to, while <see cref="Stage"/> is <see cref="RequestStage.Forwarded"/>.</summary>
+    public MemberId ForwardedTo { get; set; }
+}

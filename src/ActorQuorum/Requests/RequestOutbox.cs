@@ -1,0 +1,151 @@
+using System.Text;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Runtime;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>
+/// Collects the requests and replies for other members during a turn of the NodeActor. Each member gets one message, because sending a
+/// message costs more than adding a small request to it.
+/// </summary>
+internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
+{
+    /// <summary>Roughly how many times a message is copied when it is sent, and again when it is received.</summary>
+    public const int RemotingCopies = 4;
+
+    // Larger requests are sent immediately, so that the sender learns if they exceed the frame size. A full batch never does.
+    private const int SmallBytes = 16 << 10;
+    private const int BatchBytes = 32 << 10;
+    private const int OverheadBytes = 64;
+
+    // Limits the large replies sent per tick. More could overflow the connection's queue, which would close the connection.
+    private const int LargeRepliesBytes = 4 << 20;
+
+    // How long a large reply may stay queued. By default this is 5 s, so the follower gets an error before its request times out.
+    private const int MaxWaitTicks = 100;
+
+    private readonly Dictionary<MemberId, Batch> _batches = [];
+    private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes, long LastTick)> _waiting = [];
+    private List<Forward> _unsent = [];
+    private int _largeBytes;
+    private long _ticks;
+
+    /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
+    public bool Send(MemberId to, Forward forward)
+    {
+        if (forward.Payload.Length > SmallBytes) return peers.Send(to, forward);
+        if (!peers.GetConnectionStatus(to).IsConnected) return false;
+        BatchFor(to, forward.Payload.Length).Forwards.Add(forward);
+        return true;
+    }
+
+    /// <summary>Sends the next queued replies. Called once per heartbeat.</summary>
+    public void Tick()
+    {
+        _largeBytes = 0;
+        _ticks++;
+        while (_waiting.TryPeek(out var next) && (_ticks > next.LastTick || HasRoomFor(next.SizeBytes)))
+        {
+            _waiting.Dequeue();
+            memory.Return(next.SizeBytes);
+            if (_ticks > next.LastTick) SendError(next.To, next.Reply, next.SizeBytes, "waited too long behind other large answers");
+            else SendLarge(next.To, next.Reply, next.SizeBytes);
+        }
+    }
+
+    /// <summary>Sends the answer to a forwarded request. A large one may wait for the next tick.</summary>
+    public void Send(MemberId to, ForwardReply reply)
+    {
+        var size = (reply.Result?.Payload.Length ?? 0) + SizeOf(reply.Result?.Error) + SizeOf(reply.Detail);
+        if (size <= SmallBytes)
+        {
+            BatchFor(to, size).Replies.Add(reply);
+        }
+        else if (HasRoomFor(size))
+        {
+            SendLarge(to, reply, size);
+        }
+        else if (memory.TryTake(size))
+        {
+            // Once queued replies fill the budget, the store stops building large replies that could not be sent anyway.
+            _waiting.Enqueue((to, reply, size, _ticks + MaxWaitTicks));
+        }
+        else
+        {
+            SendError(to, reply, size, "was dropped because limits.client-memory is exhausted");
+        }
+    }
+
+    /// <summary>Drops the queued replies. Call this at shutdown, because the memory budget outlives the actor.</summary>
+    public void DropWaiting()
+    {
+        while (_waiting.TryDequeue(out var next)) memory.Return(next.SizeBytes);
+    }
+
+    /// <summary>Sends the batches collected during the turn, and returns the requests that definitely were not sent.</summary>
+    public IReadOnlyList<Forward> Flush()
+    {
+        foreach (var (to, batch) in _batches) FlushBatch(to, batch);
+        if (_unsent.Count == 0) return [];
+        var unsent = _unsent;
+        _unsent = [];
+        return unsent;
+    }
+
+    private bool HasRoomFor(int size) => _largeBytes == 0 || _largeBytes + size <= LargeRepliesBytes;
+
+    private void SendLarge(MemberId to, ForwardReply reply, int size)
+    {
+        _largeBytes += size;
+        memory.RecordArrays(size, RemotingCopies);
+        if (!peers.Send(to, reply)) SendError(to, reply, size, "is too large for a message between nodes");
+    }
+
+    /// <summary>Sends an error in place of a large reply, so that the follower need not time out.</summary>
+    private void SendError(MemberId to, ForwardReply reply, int size, string problem) => Send(to, new ForwardReply(
+        reply.RequestId, null, QuorumError.OutcomeUnknown,
+        $"the command was applied, but the leader's answer of {size} bytes {problem}; read the data again, or ask for less data"));
+
+    private static int SizeOf(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
+
+    private Batch BatchFor(MemberId to, int size)
+    {
+        if (!_batches.TryGetValue(to, out var batch)) _batches[to] = batch = new();
+        if (batch.SizeBytes + size > BatchBytes) FlushBatch(to, batch);
+        batch.SizeBytes += size + OverheadBytes;
+        return batch;
+    }
+
+    /// <summary>Sends a batch. Replies that cannot be sent are dropped, and the follower notices the lost connection.</summary>
+    private void FlushBatch(MemberId to, Batch batch)
+    {
+        if (!Send(to, batch)) _unsent.AddRange(batch.Forwards);
+        batch.Clear();
+    }
+
+    private bool Send(MemberId to, Batch batch) => (batch.Forwards.Count, batch.Replies.Count) switch
+    {
+        (0, 0) => true,
+        (1, 0) => peers.Send(to, batch.Forwards[0]),
+        (0, 1) => peers.Send(to, batch.Replies[0]),
+        _ => peers.Send(to, new RequestBatch([.. batch.Forwards], [.. batch.Replies])),
+    };
+
+    private sealed class Batch
+    {
+        public List<Forward> Forwards { get; } = [];
+
+        public List<ForwardReply> Replies { get; } = [];
+
+        public int SizeBytes { get; set; }
+
+        public void Clear()
+        {
+            Forwards.Clear();
+            Replies.Clear();
+            SizeBytes = 0;
+        }
+    }
+}

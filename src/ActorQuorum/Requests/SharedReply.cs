@@ -1,0 +1,23 @@
+using System.Collections.Immutable;
+using ActorQuorum.KeyValues;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>Gives one answer to several clients.</summary>
+internal sealed class SharedReply(ImmutableArray<IReplyTo> clients) : IReplyTo
+{
+    public void Answer(CommandResult result)
+    {
+        foreach (var client in clients) client.Answer(result);
+    }
+
+    public void AnswerFrom(KeyValueView view)
+    {
+        foreach (var client in clients) client.AnswerFrom(view);
+    }
+
+    public void Fail(QuorumError error, string message)
+    {
+        foreach (var client in clients) client.Fail(error, message);
+    }
+}

@@ -1,0 +1,23 @@
+namespace ActorQuorum.Requests;
+
+/// <summary>Why a node instance is shutting down, expressed as the errors that pending requests receive.</summary>
+/// <param name="Error">The error for requests that had no effect.</param>
+/// <param name="Text">The message for requests that had no effect.</param>
+/// <param name="Unanswered">The message for requests whose outcome is unknown.</param>
+internal sealed record ShutdownReason(QuorumError Error, string Text, string Unanswered)
+{
+    public static ShutdownReason Stop { get; } = new(
+        QuorumError.Stopped, "the node is stopping; ask another member",
+        "the node stopped before it answered; read the data before you retry");
+
+    /// <summary>The node leaves its cluster and continues alone.</summary>
+    public static ShutdownReason Solo { get; } = new(
+        QuorumError.NoLeader, "the node is leaving its cluster; retry in a moment",
+        "the node left its cluster before it answered; the old cluster may or may not have applied the request: "
+        + "read the data before you retry");
+
+    /// <summary>The node deletes its data and starts again.</summary>
+    public static ShutdownReason Reset { get; } = new(
+        QuorumError.NoLeader, "the node is being reset; retry in a moment",
+        "the node was reset before it answered, and its data is deleted");
+}

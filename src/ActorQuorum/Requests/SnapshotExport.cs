@@ -1,0 +1,61 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Files;
+using ActorQuorum.Snapshots;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>A request for a fresh snapshot to export.</summary>
+/// <param name="ready">Called by the SnapshotActor with the snapshot. The receiver must dispose the snapshot.</param>
+/// <param name="failed">Receives the reason if there is no snapshot.</param>
+internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumError, string> failed)
+{
+    public void Ready(SnapshotExport export) => ready(export);
+
+    public void Failed(QuorumError error, string why) => failed(error, why);
+}
+
+/// <summary>An open snapshot that any thread can read. The file is kept until this object is disposed.</summary>
+internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> onDisposed) : IDisposable
+{
+    private readonly CancellationTokenSource _aborted = new();
+    private volatile string? _reason;
+    private int _isDisposed;
+
+    public SnapshotFile Snapshot => snapshot;
+
+    public SnapshotHeader Head => snapshot.Header;
+
+    public long SizeBytes => snapshot.SizeBytes;
+
+    /// <summary>Cancelled when the node has to reclaim the file's disk space. The reader must then dispose this object.</summary>
+    public CancellationToken Aborted => _aborted.Token;
+
+    /// <summary>Reads at an offset. Returns fewer bytes than requested only at the end.</summary>
+    /// <exception cref="QuorumException">The export was aborted to reclaim disk space.</exception>
+    public int Read(long offset, Span<byte> buffer)
+    {
+        ThrowIfAborted();
+        return file.Read(offset, buffer);
+    }
+
+    public void ThrowIfAborted()
+    {
+        if (_reason is { } reason) throw new QuorumException(QuorumError.NoSpace, reason);
+    }
+
+    /// <summary>Notifies readers that the file is about to be deleted.</summary>
+    public void Abort(string reason)
+    {
+        _reason = reason;
+
+        // The readers' continuations must not run on this thread.
+        _ = _aborted.CancelAsync();
+    }
+
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
+        file.Dispose();
+        onDisposed(this);
+    }
+}

@@ -1,0 +1,61 @@
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Tests.Cluster;
+
+/// <summary>A write on a quiet cluster takes few steps, and reaches the followers without a heartbeat.</summary>
+public sealed class ShortPathTests
+{
+    private static readonly TimeSpan s_fifthOfAHeartbeat = TimeSpan.FromMilliseconds(10);
+    private readonly SimulatedCluster _cluster = new(nodes: 3, seed: 1);
+    private readonly SimulatedNode _leader;
+
+    public ShortPathTests()
+    {
+        _leader = _cluster.RunUntilLeader();
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+    }
+
+    [Fact]
+    public void Followers_apply_a_write_without_waiting_for_a_heartbeat()
+    {
+        for (var i = 0; i < 10; i++)
+        {
+            _cluster.Put(_leader, "key", $"{i}");
+            _cluster.RunFor(s_fifthOfAHeartbeat);
+            foreach (var node in _cluster.Nodes) node.Content.GetValueOrDefault("key").ShouldBe($"{i}", node.Name);
+        }
+    }
+
+    [Fact]
+    public void A_follower_with_a_slow_disk_answers_a_write_only_after_it_has_applied_it()
+    {
+        var follower = _cluster.Nodes.First(node => node != _leader);
+        follower.DiskLatency = new(s_fifthOfAHeartbeat, 2 * s_fifthOfAHeartbeat);
+        var put = _cluster.Put(follower, "key", "value");
+        _cluster.RunUntil(() => put.IsEnded, "the write completes");
+        put.Error.ShouldBeNull();
+        follower.Content["key"].ShouldBe("value");
+    }
+
+    /// <summary>Ticks add messages to some of the puts, so the test looks at the put with the fewest.</summary>
+    [Fact]
+    public void A_lone_put_takes_six_local_messages_on_the_leader()
+    {
+        const int Acknowledgements = 2;
+        var messages = new List<int>();
+        _leader.Actors!.Context.LimitTurn = _ =>
+        {
+            messages[^1]++;
+            return 1;
+        };
+        for (var i = 0; i < 10; i++)
+        {
+            messages.Add(0);
+            var put = _cluster.Put(_leader, "key", "value");
+            _cluster.RunFor(s_fifthOfAHeartbeat);
+            put.Result.ShouldNotBeNull();
+        }
+
+        (messages.Min() - Acknowledgements).ShouldBe(6);
+    }
+}
