@@ -8,26 +8,42 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Measures puts with three nodes in one process. They use TCP on loopback, and each has its own log on disk.</summary>
+/// <summary>
+/// Compares puts on ActorQuorum and on DotNext's Raft, with three nodes of each in one process. The load alternates between them, so
+/// background activity on the machine affects both equally.
+/// </summary>
 internal static class InProcessBenchmark
 {
-    private const int BasePort = 23_400;
-    private const int Rounds = 3;
-    private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
+    private const int MaxCallers = 64;
 
-    public static async Task RunAsync()
+    // Each DotNext node blocks up to two pool threads while it flushes. Without spare threads, the nodes would wait for each other.
+    private const int SpareThreads = 6;
+
+    private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan s_roundWarmup = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_roundDuration = TimeSpan.FromMilliseconds(500);
+    private static readonly string[] s_keys = [.. Enumerable.Range(0, 10_000).Select(i => $"key{i:d5}")];
+    private static readonly ByteString s_value = ByteString.CopyFrom(new byte[100]);
+
+    public static async Task RunAsync(int rounds, bool doDotNextFollowersFlush = true)
     {
-        foreach (var callers in (int[])[1, 64, 256, 1024])
+        using var files = new Workspace();
+        var nodes = await StartAsync(files);
+        ThreadPool.GetMinThreads(out var workerThreads, out var completionThreads);
+        ThreadPool.SetMinThreads(workerThreads + SpareThreads, completionThreads);
+        try
         {
-            var rounds = new List<(double Rate, double P50, double P99, double AllocatedBytes)>();
-            for (var round = 0; round < Rounds; round++) rounds.Add(await MeasureAsync(callers));
-            Report.Line(
-                $"in process, {callers} callers: median {Report.Median(rounds.Select(round => round.Rate)):0} puts/s ",
-                $"({Report.Join(rounds.Select(round => round.Rate), "0")}), ",
-                $"p50 {Report.Median(rounds.Select(round => round.P50)):0.00} ms, ",
-                $"p99 {Report.Median(rounds.Select(round => round.P99)):0.00} ms, ",
-                $"{Report.Median(rounds.Select(round => round.AllocatedBytes)):0} bytes allocated per put on all three nodes");
+            await using var dotNext = new DotNextNodes();
+            await dotNext.StartAsync(files, MaxCallers, doDotNextFollowersFlush);
+            await CompareAsync(
+                new("ActorQuorum", () => CreateWriter(nodes)),
+                new(doDotNextFollowersFlush ? "DotNext" : "stock DotNext", dotNext.CreateWriter),
+                rounds);
+        }
+        finally
+        {
+            ThreadPool.SetMinThreads(workerThreads, completionThreads);
+            foreach (var node in nodes) await node.StopAsync();
         }
     }
 
@@ -36,8 +52,8 @@ internal static class InProcessBenchmark
     {
         MemberContact[] members =
         [
-            .. Enumerable.Range(1, 3)
-                .Select(i => new MemberContact($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}")),
+            .. FreePorts.Find(6).Chunk(2)
+                .Select((ports, i) => new MemberContact($"n{i + 1}", $"127.0.0.1:{ports[0]}", $"127.0.0.1:{ports[1]}")),
         ];
         var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(
             new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members },
@@ -46,56 +62,97 @@ internal static class InProcessBenchmark
         return nodes;
     }
 
-    private static async Task<(double Rate, double P50, double P99, double AllocatedBytes)> MeasureAsync(int callers)
+    private static Func<string, ValueTask> CreateWriter(QuorumNode[] nodes)
     {
-        using var files = new Workspace();
-        var nodes = await StartAsync(files);
-        try
+        var leader = Array.Find(nodes, node => node.Status.Role == Role.Leader)
+            ?? throw new InvalidOperationException("ActorQuorum has no leader.");
+        return async key =>
         {
-            return await LoadAsync(nodes.First(node => node.Status.Role == Role.Leader), callers);
-        }
-        finally
+            var result = await leader.ProposeAsync(
+                Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = s_value }));
+            if (!result.IsSuccess) throw new InvalidOperationException(result.Error);
+        };
+    }
+
+    private static async Task CompareAsync(Product own, Product peer, int rounds)
+    {
+        Product[] products = [own, peer];
+        foreach (var product in products) await MeasureAsync(product, MaxCallers, s_warmup);
+
+        foreach (var callers in (int[])[1, MaxCallers])
         {
-            foreach (var node in nodes) await node.StopAsync();
+            List<Round>[] results = [[], []];
+            for (var round = 0; round < rounds; round++)
+                foreach (var (index, product) in round % 2 == 0 ? products.Index() : products.Index().Reverse())
+                    results[index].Add(await MeasureAsync(product, callers, s_roundDuration));
+
+            foreach (var (product, result) in products.Zip(results))
+            {
+                Report.Line(
+                    $"in process, {callers} callers, {product.Name}: {Report.Median(result.Select(round => round.Rate)):0} puts/s, ",
+                    $"p50 {Report.Median(result.Select(round => round.P50Milliseconds)):0.00} ms, ",
+                    $"p99 {Report.Median(result.Select(round => round.P99Milliseconds)):0.00} ms, ",
+                    $"{Report.Median(result.Select(round => round.AllocatedBytes)):0} bytes allocated per put on all three nodes");
+            }
+
+            double[] ratios = [.. results[0].Zip(results[1], (first, second) => first.Rate / second.Rate)];
+            Report.Line(
+                $"in process, {callers} callers, {own.Name} / {peer.Name}: ratio {Report.Median(ratios):0.00} ",
+                $"(quartiles {Report.Percentile(ratios, 0.25):0.00} to {Report.Percentile(ratios, 0.75):0.00})");
         }
     }
 
-    private static async Task<(double Rate, double P50, double P99, double AllocatedBytes)> LoadAsync(QuorumNode leader, int callers)
+    private static async Task<Round> MeasureAsync(Product product, int callers, TimeSpan duration)
     {
-        var measuring = false;
+        var isMeasuring = false;
         var isFinished = false;
+        var errors = 0;
+        string? lastError = null;
         var latencies = Enumerable.Range(0, callers).Select(_ => new LatencyHistogram()).ToArray();
-        var running = Task.WhenAll(latencies.Select((histogram, caller) => Task.Run(() => CallAsync(histogram, caller))));
-        await Task.Delay(Warmup);
+        var running = Task.WhenAll(latencies.Select(histogram => Task.Run(() => CallAsync(histogram))));
+        await Task.Delay(s_roundWarmup);
         var allocated = GC.GetTotalAllocatedBytes();
         var from = Stopwatch.GetTimestamp();
-        Volatile.Write(ref measuring, true);
-        await Task.Delay(Duration);
-        Volatile.Write(ref measuring, false);
+        Volatile.Write(ref isMeasuring, true);
+        await Task.Delay(duration);
+        Volatile.Write(ref isMeasuring, false);
         var elapsed = Stopwatch.GetElapsedTime(from);
         allocated = GC.GetTotalAllocatedBytes() - allocated;
         Volatile.Write(ref isFinished, true);
         await running;
+        if (errors > 0) Report.Line($"{product.Name}: {errors} errors, the last one: {lastError}");
         var all = new LatencyHistogram();
         foreach (var histogram in latencies) all.Add(histogram);
-        return (
+        return new(
             all.Count / elapsed.TotalSeconds,
             all.Percentile(0.5) / 1000.0,
             all.Percentile(0.99) / 1000.0,
             (double)allocated / Math.Max(1, all.Count));
 
-        async Task CallAsync(LatencyHistogram histogram, int caller)
+        async Task CallAsync(LatencyHistogram histogram)
         {
-            var random = new Random(caller);
-            var value = ByteString.CopyFrom(new byte[100]);
+            Func<string, ValueTask>? put = null;
             while (!Volatile.Read(ref isFinished))
             {
-                var command = Command.Encode(
-                    CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"key{random.Next(10_000):d5}"), Value = value });
                 var startedAt = Stopwatch.GetTimestamp();
-                await leader.ProposeAsync(command);
-                if (Volatile.Read(ref measuring)) histogram.Record((long)Stopwatch.GetElapsedTime(startedAt).TotalMicroseconds);
+                try
+                {
+                    put ??= product.CreateWriter();
+                    await put(s_keys[Random.Shared.Next(s_keys.Length)]);
+                    if (Volatile.Read(ref isMeasuring)) histogram.Record((long)Stopwatch.GetElapsedTime(startedAt).TotalMicroseconds);
+                }
+                catch (Exception error)
+                {
+                    Interlocked.Increment(ref errors);
+                    lastError = error.Message;
+                    put = null;
+                    await Task.Delay(10);
+                }
             }
         }
     }
+
+    private sealed record Product(string Name, Func<Func<string, ValueTask>> CreateWriter);
+
+    private sealed record Round(double Rate, double P50Milliseconds, double P99Milliseconds, double AllocatedBytes);
 }

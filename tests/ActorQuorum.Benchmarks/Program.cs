@@ -4,7 +4,9 @@ using ActorQuorum.Benchmarks.Harness;
 const string Usage = """
     usage: dotnet run -c Release --project tests/ActorQuorum.Benchmarks -- BENCHMARK
       simulator            virtual seconds simulated per second on one core
-      inprocess            puts per second with three nodes in one process, with fsync
+      inprocess [ROUNDS [stock]]
+                           puts on ActorQuorum and DotNext's Raft, three nodes each in one process, with fsync (default 9 rounds);
+                           with stock, DotNext's followers acknowledge entries before they flush them, which is its default
       locks                acquiring and releasing an uncontended lock, compared with two puts; three nodes in one process
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
@@ -32,7 +34,9 @@ const string Usage = """
 switch (args)
 {
     case ["simulator"]: SimulatorBenchmark.Run(); return 0;
-    case ["inprocess"]: await InProcessBenchmark.RunAsync(); return 0;
+    case ["inprocess"]: await InProcessBenchmark.RunAsync(9); return 0;
+    case ["inprocess", var rounds]: await InProcessBenchmark.RunAsync(Number(rounds)); return 0;
+    case ["inprocess", var rounds, "stock"]: await InProcessBenchmark.RunAsync(Number(rounds), doDotNextFollowersFlush: false); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;
@@ -75,7 +79,7 @@ switch (args)
         await EtcdBenchmark.RunAsync(3);
         await LeaseBenchmark.RunAsync(3);
         await WatchBenchmark.RunAsync(3);
-        await InProcessBenchmark.RunAsync();
+        await InProcessBenchmark.RunAsync(9);
         await LockBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);
         await VoteBenchmark.RunAsync(20);

@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Threading.Channels;
 using ActorQuorum.Benchmarks.Harness;
 
@@ -25,7 +23,7 @@ internal static class SingletonBenchmark
     private static async Task<double> MeasureAsync(string kind)
     {
         var answers = Channel.CreateUnbounded<(int Asker, int Place)>();
-        var ports = string.Join(',', FreePorts(6));
+        var ports = string.Join(',', FreePorts.Find(6));
         ChildProcess[] processes = [.. Enumerable.Range(0, 3).Select(i => new ChildProcess(
             Environment.ProcessPath!,
             ["singleton-node", kind, i.ToString(CultureInfo.InvariantCulture), ports],
@@ -53,14 +51,5 @@ internal static class SingletonBenchmark
         {
             foreach (var process in processes) process.Dispose();
         }
-    }
-
-    private static int[] FreePorts(int count)
-    {
-        TcpListener[] probes = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        foreach (var probe in probes) probe.Start();
-        int[] ports = [.. probes.Select(probe => ((IPEndPoint)probe.LocalEndpoint).Port)];
-        foreach (var probe in probes) probe.Dispose();
-        return ports;
     }
 }
