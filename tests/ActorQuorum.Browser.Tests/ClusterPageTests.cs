@@ -1,7 +1,6 @@
 namespace ActorQuorum.Browser.Tests;
 
 [Collection(BrowserCollection.Name)]
-[Trait("Issue", "17.6")]
 public sealed class ClusterPageTests(Browser browser)
 {
     private const string Overview = "**/v3/actorquorum/overview";

@@ -2,7 +2,6 @@ namespace ActorQuorum.Browser.Tests;
 
 /// <summary>Takes the screenshots of the cluster page.</summary>
 [Collection(BrowserCollection.Name)]
-[Trait("Issue", "17.6")]
 public sealed class ClusterPicturesTests(Browser browser)
 {
     private const int Writers = 4;

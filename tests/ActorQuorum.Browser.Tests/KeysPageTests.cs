@@ -5,7 +5,6 @@ namespace ActorQuorum.Browser.Tests;
 
 /// <summary>Tests the keys page and the locks and leases page.</summary>
 [Collection(BrowserCollection.Name)]
-[Trait("Issue", "17.2")]
 public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
 {
     private WebCluster _cluster = null!;

@@ -5,7 +5,6 @@ namespace ActorQuorum.Browser.Tests;
 
 /// <summary>The simulator in the browser.</summary>
 [Collection(BrowserCollection.Name)]
-[Trait("Issue", "17.4")]
 public sealed partial class ReplayPageTests(Browser browser)
 {
     private const string Run = "#/replay?seed=4&nodes=3&duration=2&faults=none";

@@ -3,7 +3,6 @@ using ActorQuorum.Cli.Simulations;
 namespace ActorQuorum.Browser.Tests;
 
 [Collection(BrowserCollection.Name)]
-[Trait("Issue", "17.6")]
 public sealed class ReplayPicturesTests(Browser browser)
 {
     [SkippableFact]

@@ -4,7 +4,6 @@ using ActorQuorum.Cli.Simulations;
 namespace ActorQuorum.Browser.Tests;
 
 /// <summary>The server that runs seeds for the replay page.</summary>
-[Trait("Issue", "17.4")]
 public sealed class ReplayServerTests
 {
     private const string Run = "simulator/run?seed=4&nodes=3&faults=none";

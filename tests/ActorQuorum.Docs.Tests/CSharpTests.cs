@@ -3,8 +3,6 @@ using Microsoft.CodeAnalysis;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Compiles each C# snippet in the docs, so that a reader can copy it into a file and run it.</summary>
-[Trait("Issue", "16.8")]
-[Trait("Issue", "18.6")]
 public sealed class CSharpTests
 {
     /// <summary>A copied snippet without usings is only a fragment. It is compiled as part of its source file.</summary>

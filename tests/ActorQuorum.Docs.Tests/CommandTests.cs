@@ -5,7 +5,6 @@ using ActorQuorum.Cli;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Parses each <c>aq</c> command in the docs, without running it.</summary>
-[Trait("Issue", "18.6")]
 public sealed partial class CommandTests
 {
     private const string Program = "src/ActorQuorum.Cli";

@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Checks the links between pages, from pages to code, and from code to pages.</summary>
-[Trait("Issue", "18.6")]
 public sealed partial class LinkTests
 {
     private const string IndexPage = "docs/README.md";

@@ -1,6 +1,5 @@
 namespace ActorQuorum.Docs.Tests;
 
-[Trait("Issue", "18.4")]
 public sealed class PageTests
 {
     public static TheoryData<string> Documentation =>

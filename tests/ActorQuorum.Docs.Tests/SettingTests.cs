@@ -5,7 +5,6 @@ using Microsoft.Extensions.Configuration;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Reads each HOCON and JSON snippet as a node does. An unknown key or an invalid value is an error.</summary>
-[Trait("Issue", "18.6")]
 public sealed class SettingTests
 {
     /// <summary>The required settings. The snippet is appended, so it can override them.</summary>

@@ -48,7 +48,6 @@ public sealed class EtcdServerTests
     }
 
     [Fact]
-    [Trait("Issue", "16.2")]
     public async Task A_local_node_is_served_at_a_free_port()
     {
         var options = NodeOptions.Local();

@@ -97,7 +97,7 @@ internal sealed partial class RaftCore
         _session = heartbeat.Session;
         CheckDirectory(heartbeat, hadLeader);
 
-        // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log (row RP-9).
+        // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log.
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
         AnswerHeartbeat(heartbeat, heartbeat.Round);
     }

@@ -95,7 +95,7 @@ internal sealed partial class RaftCore
         _acknowledgeTo = append.From;
         _acknowledgeTerm = Term;
 
-        // Raft figure 2: commit at most up to the last entry that this message verified (row RP-9).
+        // Raft figure 2: commit at most up to the last entry that this message verified.
         Commit(Math.Min(append.CommitIndex, last));
     }
 

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-2: sends this node's vote to every peer in each heartbeat interval and after any change. A beat from the master is answered
+/// Sends this node's vote to every peer in each heartbeat interval and after any change. A beat from the master is answered
 /// immediately, so the master renews its lease within one round trip. The reply takes the place of the next regular beat.
 /// </content>
 internal sealed partial class VotingCore

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-12: no node acts as master before its election is complete. The winner of the vote claims the next epoch, and becomes master
+/// No node acts as master before its election is complete. The winner of the vote claims the next epoch, and becomes master
 /// once a majority has durably accepted that epoch. The vote picks a candidate, and the epoch guarantees a single master (Raft §5.2).
 /// </content>
 internal sealed partial class VotingCore

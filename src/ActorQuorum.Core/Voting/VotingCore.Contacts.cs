@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-1: gossips the contact list to new peers and to peers whose list differs. A node that reaches one peer thus finds all the others.
+/// Gossips the contact list to new peers and to peers whose list differs. A node that reaches one peer thus finds all the others.
 /// </content>
 internal sealed partial class VotingCore
 {

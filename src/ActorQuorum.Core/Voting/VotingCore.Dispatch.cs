@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-6: a node that leaves gracefully ("dispatches") sends a goodbye, and resends it until every live peer has acknowledged it or
+/// A node that leaves gracefully ("dispatches") sends a goodbye, and resends it until every live peer has acknowledged it or
 /// a short timeout expires. Only then does the node stop, so the goodbye cannot be lost in its own send queue.
 /// </content>
 internal sealed partial class VotingCore

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>Row QC-14: an epoch must be durable before this node announces it or acts in it.</content>
+/// <content>An epoch must be durable before this node announces it or acts in it.</content>
 internal sealed partial class VotingCore
 {
     private readonly SortedSet<FormationId> _formerFormations = [];

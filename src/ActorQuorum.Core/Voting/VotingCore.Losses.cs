@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-5 and QC-7: determines which members are live, lost or gone. A node leaves unless live members outnumber lost members.
+/// Determines which members are live, lost or gone. A node leaves unless live members outnumber lost members.
 /// </content>
 internal sealed partial class VotingCore
 {
@@ -16,7 +16,7 @@ internal sealed partial class VotingCore
     /// </summary>
     private readonly record struct MemberCounts(int Live, int Lost, int Expected)
     {
-        /// <summary>Row QC-5: live ≤ lost.</summary>
+        /// <summary>At least as many members are lost as live.</summary>
         public bool IsMinority => Live + Expected <= Lost;
     }
 
@@ -37,7 +37,7 @@ internal sealed partial class VotingCore
     private TimeSpan GetSilence(Peer peer) => _now - SilenceStart(peer, peer.HeardAt);
 
     /// <summary>
-    /// Row QC-7: a peer is live if messages get through in both directions. A one-way failure takes slightly longer to detect.
+    /// A peer is live if messages get through in both directions. A one-way failure takes slightly longer to detect.
     /// </summary>
     private bool IsLiveNow(Peer peer)
     {
@@ -77,7 +77,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Row QC-5: forgets the previous incarnations of restarted nodes, so that they do not count as lost. Roster members are skipped,
+    /// Forgets the previous incarnations of restarted nodes, so that they do not count as lost. Roster members are skipped,
     /// because only the master can remove them.
     /// </summary>
     private void DropOldIncarnations()
@@ -142,7 +142,7 @@ internal sealed partial class VotingCore
         return !peer.WasLive && _now - since < (_options.Discovery > _options.LostAfter ? _options.Discovery : _options.LostAfter);
     }
 
-    // Row QC-5: leave if live <= lost. This rule runs before any votes are counted.
+    // Leave if live <= lost. This rule runs before any votes are counted.
     private bool QuitInMinority()
     {
         var counts = CountMembers();

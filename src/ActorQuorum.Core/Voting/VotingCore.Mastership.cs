@@ -66,7 +66,7 @@ internal sealed partial class VotingCore
         UpdateRole(cause);
     }
 
-    /// <summary>Row QC-2: resigns once a majority has settled on another candidate, which can then claim the next epoch.</summary>
+    /// <summary>Resigns once a majority has settled on another candidate, which can then claim the next epoch.</summary>
     private void HandOver(MemberId winner)
     {
         if (winner.IsNone || winner == Self.Id || !IsSettled || _roster.IsChanging || _actingEpoch != _epoch) return;

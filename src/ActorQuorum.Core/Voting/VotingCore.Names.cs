@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Row QC-10: if two live nodes have the same name, one keeps the name and the other is refused and stops. These criteria pick the
+/// If two live nodes have the same name, one keeps the name and the other is refused and stops. These criteria pick the
 /// winner, in order: having a formation, the older formation, the higher epoch, the newer roster, being in the roster, the earlier start.
 /// </content>
 internal sealed partial class VotingCore

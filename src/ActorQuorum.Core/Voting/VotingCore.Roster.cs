@@ -105,7 +105,7 @@ internal sealed partial class VotingCore
     {
         if (FindNameHolder(peer) is { } holder)
         {
-            // Row QC-10: refuse the peer only if the name's holder is still sending. The holder may be the same node before a restart.
+            // Refuse the peer only if the name's holder is still sending. The holder may be the same node before a restart.
             if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
             return false;
         }
@@ -145,7 +145,7 @@ internal sealed partial class VotingCore
     /// <summary>
     /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
     /// request. Messages received before this node learned of the entry are ignored, because <see cref="FoundingRoster"/> deliberately
-    /// includes lost nodes, whatever they last announced (row QC-5).
+    /// includes lost nodes, whatever they last announced.
     /// </summary>
     private bool IsObsolete(RosterEntry entry, Peer peer)
     {

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-3 and QC-4: resolves split votes. The largest group of voters stays, and a tie goes to the group with the better candidate.
+/// Resolves split votes. The largest group of voters stays, and a tie goes to the group with the better candidate.
 /// All other nodes leave, and the votes are counted again.
 /// </content>
 internal sealed partial class VotingCore

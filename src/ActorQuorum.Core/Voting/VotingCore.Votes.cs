@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <content>
-/// Rows QC-2 and QC-3: votes for the best candidate that this node can reach. A node claims mastership once the votes have settled and
+/// Votes for the best candidate that this node can reach. A node claims mastership once the votes have settled and
 /// it has a majority of all nodes, both live and lost.
 /// </content>
 internal sealed partial class VotingCore
@@ -114,7 +114,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Row QC-3: a majority is more than half of all nodes, both live and lost. Within a formation, only roster members count.
+    /// A majority is more than half of all nodes, both live and lost. Within a formation, only roster members count.
     /// During a roster change, a candidate needs a majority of both the old and the new members.
     /// </summary>
     private bool HasMajority(MemberId candidate, int votes, int electors) =>

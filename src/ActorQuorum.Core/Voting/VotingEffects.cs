@@ -76,10 +76,10 @@ internal enum VotingStopReason
     /// <summary>The node was asked to leave and has notified its peers.</summary>
     Dispatched = 1,
 
-    /// <summary>Row QC-5: at least as many members are lost as live.</summary>
+    /// <summary>At least as many members are lost as live.</summary>
     MoreLostThanLive = 2,
 
-    /// <summary>Row QC-4: the votes were split, and this node's group was not the largest.</summary>
+    /// <summary>The votes were split, and this node's group was not the largest.</summary>
     NoMajority = 3,
 
     /// <summary>Another live node has the same name.</summary>

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <summary>An event to log (row QC-11). All event types are declared in this file. Node counts include this node.</summary>
+/// <summary>An event to log. All event types are declared in this file. Node counts include this node.</summary>
 internal abstract record VotingEvent;
 
 /// <summary>There is a new master, which may be this node. Logged as "C set A as new master".</summary>

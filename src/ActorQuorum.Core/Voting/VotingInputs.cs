@@ -21,7 +21,7 @@ internal sealed record ConnectionBroken(MemberId Peer) : VotingInput;
 
 internal sealed record EpochDurable(long Sequence) : VotingInput;
 
-/// <summary>An operator asks this node to leave (row QC-6).</summary>
+/// <summary>An operator asks this node to leave.</summary>
 internal sealed record Dispatch : VotingInput
 {
     public static Dispatch Instance { get; } = new();

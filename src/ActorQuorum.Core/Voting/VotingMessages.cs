@@ -31,11 +31,11 @@ internal enum Participation
     /// <summary>The sender's formation has lost its majority, so the sender is available to found a new formation.</summary>
     Waiting = 1,
 
-    /// <summary>Row QC-4: the sender withdrew after a split vote, and is waiting for the remaining nodes to agree.</summary>
+    /// <summary>The sender withdrew after a split vote, and is waiting for the remaining nodes to agree.</summary>
     Abstaining = 2,
 }
 
-/// <summary>A heartbeat that carries the sender's vote (row QC-2). It is sent to each peer periodically and after any change.</summary>
+/// <summary>A heartbeat that carries the sender's vote. It is sent to each peer periodically and after any change.</summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Sequence">The sender's sequence number. Out-of-order messages are ignored.</param>
@@ -69,10 +69,10 @@ internal sealed record RosterUpdate(
     MemberId From, MemberId To, long Sequence, TimeSpan SentAt, VotingEpoch Epoch, ClaimState ClaimState, Roster Roster)
     : VotingMessage(From, To);
 
-/// <summary>Row QC-1: lists the members that the sender is connected to, so that the receiver can discover them.</summary>
+/// <summary>Lists the members that the sender is connected to, so that the receiver can discover them.</summary>
 internal sealed record ContactList(MemberId From, MemberId To, ImmutableArray<VotingMember> Contacts) : VotingMessage(From, To);
 
-/// <summary>Row QC-6: the sender is leaving gracefully. The message is resent until it is acknowledged or a timeout expires.</summary>
+/// <summary>The sender is leaving gracefully. The message is resent until it is acknowledged or a timeout expires.</summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Epoch">The last epoch that the sender accepted.</param>

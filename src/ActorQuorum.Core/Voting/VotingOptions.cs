@@ -2,7 +2,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <summary>How nodes choose their master (row QC-2).</summary>
+/// <summary>How nodes choose their master.</summary>
 internal enum VotingMetric
 {
     /// <summary>The node that started first is the best master.</summary>

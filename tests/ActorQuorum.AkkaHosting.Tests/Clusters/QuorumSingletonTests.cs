@@ -11,7 +11,6 @@ namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 public sealed class QuorumSingletonTests
 {
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task A_quorum_singleton_follows_the_leader_and_all_nodes_reach_it()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);
@@ -61,7 +60,6 @@ public sealed class QuorumSingletonTests
     }
 
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task A_quorum_singleton_that_stops_itself_is_restarted_on_the_same_leader()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

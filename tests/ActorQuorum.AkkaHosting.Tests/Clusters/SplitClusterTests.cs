@@ -15,7 +15,6 @@ public sealed class SplitClusterTests
     private static readonly QuorumLeaseOptions s_lease = new() { TimeToLive = TimeSpan.FromSeconds(10) };
 
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task A_cluster_singleton_stays_unique_during_a_split_brain()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);
@@ -42,7 +41,6 @@ public sealed class SplitClusterTests
     }
 
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task A_sharded_entity_stays_unique_during_a_split_brain_and_all_shards_share_one_keep_alive()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -9,7 +9,6 @@ namespace ActorQuorum.AkkaHosting.Tests.Hosting;
 public sealed class QuorumHostingTests
 {
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task An_actor_system_uses_the_node_in_its_host_and_receives_role_changes()
     {
         await using var quorum = new InMemoryCluster(1);
@@ -30,7 +29,6 @@ public sealed class QuorumHostingTests
     }
 
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task Health_checks_report_readiness_and_leadership()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

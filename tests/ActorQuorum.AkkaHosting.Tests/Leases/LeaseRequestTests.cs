@@ -4,7 +4,6 @@ using ActorQuorum.Locks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Leases;
 
-[Trait("Issue", "16.5")]
 public sealed class LeaseRequestTests
 {
     /// <summary>

@@ -2,7 +2,6 @@ using ActorQuorum.AkkaHosting.Tests.Harness;
 
 namespace ActorQuorum.AkkaHosting.Tests.Leases;
 
-[Trait("Issue", "16.5")]
 public sealed class LeaseTests
 {
     [Fact]

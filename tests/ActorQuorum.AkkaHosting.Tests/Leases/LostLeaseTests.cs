@@ -4,7 +4,6 @@ using Akka.Coordination;
 
 namespace ActorQuorum.AkkaHosting.Tests.Leases;
 
-[Trait("Issue", "16.5")]
 public sealed class LostLeaseTests
 {
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);

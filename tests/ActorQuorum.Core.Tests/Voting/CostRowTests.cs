@@ -2,7 +2,7 @@ using ActorQuorum.Core.Tests.Voting.Harness;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Row QC-13 of the reference systems: the cost of an idle node.</summary>
+/// <summary>The cost of an idle node.</summary>
 public sealed class CostRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Rows QC-12 and QC-14 of the reference systems: epochs, and at most one master.</summary>
+/// <summary>Epochs, and at most one master.</summary>
 public sealed class EpochRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

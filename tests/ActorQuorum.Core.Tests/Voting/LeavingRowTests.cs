@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Nodes that leave or become unreachable (QC-6 to QC-8 in docs/reference-rows.md).</summary>
+/// <summary>Nodes that leave or become unreachable.</summary>
 public sealed class LeavingRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

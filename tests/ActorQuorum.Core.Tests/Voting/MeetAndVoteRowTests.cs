@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Rows QC-1 to QC-3 of the reference systems: discovery and votes.</summary>
+/// <summary>Discovery and votes.</summary>
 public sealed class MeetAndVoteRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

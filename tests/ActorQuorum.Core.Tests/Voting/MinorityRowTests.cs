@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Row QC-5 of the reference systems: a node without a majority stops.</summary>
+/// <summary>A node without a majority stops.</summary>
 public sealed class MinorityRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>Row QC-10 of the reference systems: names.</summary>
+/// <summary>Node names, and conflicts between them.</summary>
 public sealed class NameRowTests
 {
     private readonly VotingCoreCluster _cluster = new();

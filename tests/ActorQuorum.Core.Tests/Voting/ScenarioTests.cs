@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Core.Tests.Voting;
 
-/// <summary>The 13 scenarios of the Quorum Cluster reference system (QC).</summary>
+/// <summary>The 13 scenarios of the Quorum Cluster reference system.</summary>
 public sealed class ScenarioTests
 {
     private readonly VotingCoreCluster _cluster = new();

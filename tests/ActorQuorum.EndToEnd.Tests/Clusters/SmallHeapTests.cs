@@ -6,7 +6,6 @@ using Google.Protobuf;
 namespace ActorQuorum.EndToEnd.Tests.Clusters;
 
 /// <summary>A process whose heap is limited, as in a small container.</summary>
-[Trait("Issue", "15.5")]
 public sealed class SmallHeapTests
 {
     private const int HeapBytes = 200 << 20;

@@ -102,7 +102,6 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     }
 
     [Theory]
-    [Trait("Issue", "16.8")]
     [InlineData("get a")]
     [InlineData("put a 1")]
     [InlineData("watch a")]

@@ -42,7 +42,6 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Theory]
-    [Trait("Issue", "16.8")]
     [InlineData("AQ_ENDPOINTS")]
     [InlineData("ETCDCTL_ENDPOINTS")]
     public async Task Endpoints_can_come_from_a_variable(string variable)
@@ -57,7 +56,6 @@ public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Theory]
-    [Trait("Issue", "16.8")]
     [InlineData("statsu", "aq: aq has no command 'statsu'. Did you mean 'status'? Try: aq --help")]
     [InlineData("member ad n4", "aq: member has no command 'ad'. Did you mean 'add'? Try: aq member --help")]
     [InlineData("something", "aq: aq has no command 'something'. Try: aq --help")]

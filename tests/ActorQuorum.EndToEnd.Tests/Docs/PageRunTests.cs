@@ -7,7 +7,6 @@ using Xunit.Abstractions;
 namespace ActorQuorum.EndToEnd.Tests.Docs;
 
 /// <summary>Runs the commands and C# programs of each page in order. <c>pages.sh</c> has the setup and the exceptions.</summary>
-[Trait("Issue", "18.6")]
 public abstract class PageRunTests(ITestOutputHelper output)
 {
     /// <summary>A private network lets a page use its own addresses and ports. All of its processes end with the script.</summary>

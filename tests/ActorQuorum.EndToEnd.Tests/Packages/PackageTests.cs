@@ -4,7 +4,6 @@ using ActorQuorum.Tests.Common;
 namespace ActorQuorum.EndToEnd.Tests.Packages;
 
 /// <summary>Installs the packages from a directory into a new program, like a new user.</summary>
-[Trait("Issue", "16.1")]
 public sealed class PackageTests : IDisposable
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);

@@ -70,7 +70,6 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Issue", "16.4")]
     public async Task A_lock_whose_holder_was_paused()
     {
         await using var cluster = new RealCluster(1);
@@ -89,7 +88,6 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Issue", "16.5")]
     public async Task An_Akka_cluster_that_survives_a_partition()
     {
         var code = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "samples", "AkkaCluster", "Program.cs"));
@@ -118,7 +116,6 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Issue", "16.2")]
     public async Task The_first_program_of_the_readme()
     {
         var code = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "samples", "QuickStart", "Program.cs"));

@@ -67,7 +67,6 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public async Task A_node_can_be_killed_and_started_again()
     {
         await using var cluster = await StartAsync();
@@ -88,7 +87,6 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public async Task Kill_without_a_running_cluster_is_an_error()
     {
         var refused = await RequestAsync("kill", "n1");

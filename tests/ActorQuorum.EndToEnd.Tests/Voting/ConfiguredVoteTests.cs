@@ -45,7 +45,6 @@ public sealed class ConfiguredVoteTests
     }
 
     [SkippableFact]
-    [Trait("Issue", "15")]
     public async Task Nodes_without_a_certificate_cannot_join()
     {
         using var folder = new ScratchFolder();

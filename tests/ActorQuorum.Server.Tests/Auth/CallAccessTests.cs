@@ -105,7 +105,6 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Trait("Issue", "15")]
     public async Task Calls_from_deleted_users_are_logged_once_per_user()
     {
         await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n" });

@@ -5,7 +5,6 @@ using ActorQuorum.Tests.PublicApi;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
-[Trait("Issue", "16.4")]
 public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
 {
     // The TTL must outlast a machine stall of a few seconds.

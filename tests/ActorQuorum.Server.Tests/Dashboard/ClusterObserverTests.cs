@@ -9,7 +9,6 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 
-[Trait("Issue", "17.1")]
 public sealed class ClusterObserverTests
 {
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);

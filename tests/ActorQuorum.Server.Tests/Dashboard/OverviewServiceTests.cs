@@ -6,7 +6,6 @@ using ActorQuorum.Tests.PublicApi;
 namespace ActorQuorum.Server.Tests.Dashboard;
 
 /// <summary>The stream that the web page reads.</summary>
-[Trait("Issue", "17.1")]
 public sealed class OverviewServiceTests
 {
     private const string Overview = "/v3/actorquorum/overview";

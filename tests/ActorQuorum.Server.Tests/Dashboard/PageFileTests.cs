@@ -2,7 +2,6 @@ using System.Net;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 
-[Trait("Issue", "17.5")]
 public sealed class PageFileTests : IAsyncLifetime, IDisposable
 {
     private const int MaxBytes = 150 << 10;

@@ -12,7 +12,6 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Tests.Endpoints;
 
-[Trait("Issue", "16.6")]
 public sealed class MapActorQuorumTests
 {
     private const string Put = "/v3/kv/put";
@@ -43,7 +42,6 @@ public sealed class MapActorQuorumTests
     }
 
     [Fact]
-    [Trait("Issue", "17.7")]
     public async Task A_program_serves_the_web_page_and_its_data_below_a_path()
     {
         await using var program = await WebProgram.StartAsync(app => app.MapActorQuorumDashboard("/admin/quorum"));

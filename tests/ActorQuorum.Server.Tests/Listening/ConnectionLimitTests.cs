@@ -68,7 +68,6 @@ public sealed class ConnectionLimitTests
         ConnectionLimit.ReadOpenFiles(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
 
     [Fact]
-    [Trait("Issue", "15.8")]
     public async Task At_the_limit_a_connection_is_accepted_only_after_another_closes()
     {
         var flood = new ConnectionFlood();

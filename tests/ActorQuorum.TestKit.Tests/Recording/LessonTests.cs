@@ -4,7 +4,6 @@ using ActorQuorum.Tests.Common;
 namespace ActorQuorum.TestKit.Tests.Recording;
 
 /// <summary>Tests the recorded runs shown on each node's web page. docs/simulator.md explains how to regenerate them.</summary>
-[Trait("Issue", "17.4")]
 public sealed class LessonTests
 {
     private const string RewriteVariable = "ACTORQUORUM_REWRITE_LESSONS";

@@ -5,7 +5,6 @@ using ActorQuorum.TestKit.Recording;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 
-[Trait("Issue", "17.4")]
 public sealed class RunRecorderTests
 {
     private static readonly SimulationOptions s_options =

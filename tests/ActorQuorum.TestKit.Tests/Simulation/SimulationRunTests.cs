@@ -50,7 +50,6 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
-    [Trait("Issue", "15.7")]
     public void Flipped_bits_are_repaired_under_all_faults_but_solo()
     {
         var faults = Nemesis.All.Remove(FaultKind.Solo);

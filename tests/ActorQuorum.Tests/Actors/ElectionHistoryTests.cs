@@ -4,7 +4,6 @@ using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Tests.Actors;
 
-[Trait("Issue", "17.1")]
 public sealed class ElectionHistoryTests
 {
     private static readonly MemberId s_self = new(1);

@@ -28,7 +28,6 @@ public sealed class LeaderlessLogTests
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public void The_removal_of_this_node_is_logged_once()
     {
         _view.ApplyConfiguration(new(Membership.Unbound([new(2), new(3)]), IsCommitted: true, Departing: []));

@@ -15,7 +15,6 @@ public sealed class RequestOutboxTests
     public RequestOutboxTests() => _outbox = new(_peers, _memory);
 
     [Fact]
-    [Trait("Issue", "15.5")]
     public void Queued_answers_count_against_the_memory_budget_until_they_are_sent_or_dropped()
     {
         for (var i = 0; i < 3; i++) Answer(4 << 20);

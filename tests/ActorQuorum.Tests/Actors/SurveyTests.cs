@@ -7,7 +7,6 @@ using ActorQuorum.Runtime;
 namespace ActorQuorum.Tests.Actors;
 
 /// <summary>A node can collect the status of the other members even without a leader.</summary>
-[Trait("Issue", "17.1")]
 public sealed class SurveyTests
 {
     private readonly NodeRig _node = new();

@@ -101,7 +101,6 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    [Trait("Issue", "15.7")]
     public void Damaged_users_and_roles_change_the_hash_that_members_compare()
     {
         var (one, other, damaged) = (AuthRig.Enabled(), AuthRig.Enabled(), AuthRig.Enabled());
@@ -119,7 +118,6 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    [Trait("Issue", "15.7")]
     public void Each_auth_change_produces_a_new_version()
     {
         var versions = new List<long>();

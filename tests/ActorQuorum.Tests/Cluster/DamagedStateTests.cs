@@ -71,7 +71,6 @@ public sealed class DamagedStateTests
     }
 
     [Fact]
-    [Trait("Issue", "15.7")]
     public void A_member_keeps_its_state_if_another_voter_has_crashed_since_the_check()
     {
         _cluster = Start(5);

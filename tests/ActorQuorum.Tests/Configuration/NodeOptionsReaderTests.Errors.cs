@@ -216,7 +216,6 @@ public sealed partial class NodeOptionsReaderTests
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public async Task A_missing_include_is_reported()
     {
         var path = _files.Write("n1.conf", "include \"cluster.conf\"\nactorquorum.node.name = n1");

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.Tests.GenericHost;
 
-[Trait("Issue", "16.6")]
 public sealed class HealthCheckTests
 {
     [Fact]

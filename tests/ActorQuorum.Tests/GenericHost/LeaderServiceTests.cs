@@ -8,7 +8,6 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Tests.GenericHost;
 
-[Trait("Issue", "16.3")]
 public sealed class LeaderServiceTests
 {
     [Fact]

@@ -6,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Tests.Locks;
 
-[Trait("Issue", "16.4")]
 public sealed class DistributedLockTests : IAsyncLifetime
 {
     private InMemoryCluster _cluster = null!;

@@ -4,7 +4,6 @@ using ActorQuorum.Tests.PublicApi;
 
 namespace ActorQuorum.Tests.Locks;
 
-[Trait("Issue", "16.4")]
 public sealed class QuorumLocksTests : IAsyncLifetime
 {
     // Long enough that no lease expires during a test.
@@ -218,7 +217,6 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Issue", "17.2")]
     public async Task The_value_of_a_lock_key_identifies_the_holder()
     {
         await using var locks = new QuorumLocks(_cluster["n1"].Store, new() { Holder = "worker 3" });

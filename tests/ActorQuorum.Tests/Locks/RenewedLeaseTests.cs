@@ -6,7 +6,6 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Locks;
 
-[Trait("Issue", "16.4")]
 public sealed class RenewedLeaseTests
 {
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);

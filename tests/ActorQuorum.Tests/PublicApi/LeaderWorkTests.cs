@@ -68,7 +68,6 @@ public sealed class LeaderWorkTests
 
     /// <summary>The delay gives an isolated former leader time to cancel its own work.</summary>
     [Fact]
-    [Trait("Issue", "16.3")]
     public async Task Work_starts_some_time_after_the_election()
     {
         var (time, started, ended) = (new ManualTime(), new TaskCompletionSource(), new TaskCompletionSource());
@@ -107,7 +106,6 @@ public sealed class LeaderWorkTests
 
     /// <summary>Terms restart at 1 in each new cluster, so a node can be the leader twice with the same term number.</summary>
     [Fact]
-    [Trait("Issue", "16.3")]
     public async Task Work_starts_even_if_the_node_was_leader_of_another_cluster_in_the_same_term()
     {
         var (runs, started) = (0, new SemaphoreSlim(0));

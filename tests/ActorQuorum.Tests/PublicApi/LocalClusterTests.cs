@@ -3,7 +3,6 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Tests.PublicApi;
 
 /// <summary>Nodes that need no file, port or settings.</summary>
-[Trait("Issue", "16.2")]
 public sealed class LocalClusterTests : IDisposable
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(45);

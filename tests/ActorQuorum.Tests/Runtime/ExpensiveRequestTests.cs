@@ -6,7 +6,6 @@ using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.Runtime;
 
-[Trait("Issue", "15.5")]
 public sealed class ExpensiveRequestTests
 {
     // 3,000 scans of all keys that start with "k".

@@ -78,7 +78,6 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    [Trait("Issue", "15.5")]
     public void A_part_is_not_built_if_the_complete_answer_would_not_fit()
     {
         _memory.TryTake(150_000).ShouldBeTrue();
@@ -115,7 +114,6 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    [Trait("Issue", "15.5")]
     public void Old_answers_are_garbage_collected_before_they_outgrow_the_live_heap()
     {
         // With a large live heap, the GC on its own would let several times as much garbage accumulate.

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>
-/// Row QC-2: sorts the better candidate first. Names, addresses and ids break ties, so two different candidates never compare equal.
+/// Sorts the better candidate first. Names, addresses and ids break ties, so two different candidates never compare equal.
 /// </summary>
 internal sealed class CandidateOrder(VotingMetric metric) : IComparer<VotingMember>
 {

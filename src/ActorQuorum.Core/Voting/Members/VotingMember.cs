@@ -23,7 +23,7 @@ internal sealed record VotingMember(MemberId Id, string Name, string Host, int P
     }
 
     /// <summary>
-    /// Rows QC-5 and QC-6: whether this is a new incarnation of <paramref name="former"/>. Either the name must match, or both the
+    /// Whether this is a new incarnation of <paramref name="former"/>. Either the name must match, or both the
     /// address and the start time.
     /// </summary>
     public bool IsRestartOf(VotingMember former) =>

@@ -37,7 +37,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 
     /// <summary>
     /// Whether a member belongs to no formation and cannot return under this roster entry. This happens if it left after a split
-    /// vote (row QC-4), or asked to join again after the entry was created.
+    /// vote, or asked to join again after the entry was created.
     /// </summary>
     private bool HasLeft(RosterEntry entry)
     {

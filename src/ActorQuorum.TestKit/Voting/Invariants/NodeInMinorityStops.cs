@@ -3,7 +3,7 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Row QC-5: a node that sees at least as many lost members as live members must stop soon. If it is configured to wait instead,
+/// A node that sees at least as many lost members as live members must stop soon. If it is configured to wait instead,
 /// it must not act as master.
 /// </summary>
 internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvariant

@@ -69,7 +69,6 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public async Task A_waiting_client_reports_the_key_that_blocks_it()
     {
         await using var holder = Lock("busy");
@@ -87,7 +86,6 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    [Trait("Issue", "16.8")]
     public async Task Acquiring_the_lock_is_not_delayed_by_a_slow_wait_reason_lookup()
     {
         await using var holder = Lock("slow");
