@@ -5,7 +5,6 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Actors;
 
-[Trait("Issue", "17.1")]
 public sealed class ElectionHistoryTests
 {
     private static readonly MemberId s_self = new(1);
