@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
@@ -26,6 +24,9 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     // Encodes RangeRequest.serializable = true. It can be appended to a request, because in protobuf the last value of a field wins.
     private static readonly byte[] s_serializable = [7 << 3, 1];
+
+    // Every response has its header in field 1, and this message has no other fields.
+    private static readonly MessageParser<LeaseRevokeResponse> s_headerParser = LeaseRevokeResponse.Parser.WithDiscardUnknownFields(true);
 
     private long _term;
 
@@ -109,22 +110,11 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private static StoreChange ToChange(Event change) =>
         new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
 
-    private static ResponseHeader ReadHeader(ReadOnlyMemory<byte> answer)
-    {
-        var reader = new WireReader(answer.Span);
-        while (reader.Next())
-        {
-            if (reader.Tag == WireReader.MakeTag(1, WireType.Length))
-                return ResponseHeader.Parser.ParseFrom(reader.Bytes(answer).Span);
-            reader.Skip();
-        }
-
-        return new();
-    }
+    private static CommandResult NoSuchLease(long revision) => new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, revision, default);
 
     private CommandResult ReadAnswer(ByteString answer)
     {
-        var header = ReadHeader(answer.Memory);
+        var header = s_headerParser.ParseFrom(answer).Header ?? new();
         Volatile.Write(ref _term, (long)header.RaftTerm);
         return new(0, null, header.Revision, answer.Memory);
     }
@@ -137,13 +127,12 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     private Task<CommandResult> KeepAliveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
-        LeaseFields.Read(request, out var lease);
-        var id = lease.Id;
+        var id = LeaseKeepAliveRequest.Parser.ParseFrom(request.Span).ID;
         return CallAsync(
             (node, options) => EtcdMethods.KeepAlive(node.Calls, id, options),
             renewed => renewed.TTL > 0
-                ? new(0, null, renewed.Header.Revision, LeaseAnswers.Encode(id, renewed.TTL))
-                : Refusal.NoSuchLease.At(renewed.Header.Revision),
+                ? new(0, null, renewed.Header.Revision, renewed.ToByteArray())
+                : NoSuchLease(renewed.Header.Revision),
             isWrite: false,
             cancellationToken);
     }
@@ -151,7 +140,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private async Task<CommandResult> TimeToLiveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
         var answer = await SendAsync(s_timeToLive, request, isWrite: false, cancellationToken).ConfigureAwait(false);
-        return answer.IsSuccess && LeaseAnswers.Read(answer.Payload).TtlSeconds < 0 ? Refusal.NoSuchLease.At(answer.Revision) : answer;
+        return LeaseTimeToLiveResponse.Parser.ParseFrom(answer.Payload.Span).TTL < 0 ? NoSuchLease(answer.Revision) : answer;
     }
 
     private async Task<CommandResult> CallAsync<T>(

@@ -1,5 +1,5 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration;
+using ActorQuorum.Node;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Dashboard;

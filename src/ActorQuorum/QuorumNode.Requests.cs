@@ -1,4 +1,5 @@
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Runtime;

@@ -2,6 +2,7 @@ using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Node;
 using ActorQuorum.Runtime;
 
 namespace ActorQuorum;

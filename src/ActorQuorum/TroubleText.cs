@@ -21,4 +21,10 @@ internal static class TroubleText
         MemberTrouble.Superseded => "It will copy the leader's data automatically.",
         _ => "",
     };
+
+    /// <summary>Why a node cannot do its job, and what to do about it. Null if it can.</summary>
+    public static string? GetProblem(this NodeStatus status) =>
+        status.Trouble != MemberTrouble.None ? $"{status.Trouble.Describe(status.Self.Name)} {status.Trouble.Advise()}"
+        : status.CanVote ? null
+        : "the cluster has not accepted this node's data directory yet, so the node cannot vote";
 }

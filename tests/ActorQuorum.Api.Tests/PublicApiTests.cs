@@ -7,6 +7,7 @@ namespace ActorQuorum.Api.Tests;
 public sealed class PublicApiTests
 {
     private const string ListName = "PublicAPI.Shipped.txt";
+    private const string NodeList = $"src/ActorQuorum/{ListName}";
 
     private static readonly string s_source = Path.Combine(Repository.Root, "src");
 
@@ -22,10 +23,23 @@ public sealed class PublicApiTests
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
         var committed = await ReadCommittedLinesAsync();
 
-        var missing = committed.SelectMany(list => list.Select(WithoutVirtual).Except(ReadList(list.Key).Select(WithoutVirtual)));
+        var missing = committed.SelectMany(
+            list => list.Select(WithoutVirtual).Except(ReadListWithForwarded(list.Key).Select(WithoutVirtual)));
 
         committed.ShouldNotBeEmpty();
         missing.ShouldBeEmpty("Released API must stay. Restore it, and mark it [Obsolete] if it has a replacement.");
+    }
+
+    [SkippableFact]
+    public async Task Every_type_that_moved_to_Abstractions_resolves_through_its_former_assembly()
+    {
+        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
+        var released = (await ReadCommittedLinesAsync())[NodeList].ToHashSet();
+
+        var moved = Assembly.Load("ActorQuorum.Abstractions").ExportedTypes.Where(type => released.Contains(type.FullName!)).ToList();
+
+        moved.ShouldNotBeEmpty();
+        moved.Where(type => Type.GetType($"{type.FullName}, ActorQuorum") != type).ShouldBeEmpty("Add them to ForwardedTypes.cs.");
     }
 
     [Fact]
@@ -63,6 +77,9 @@ public sealed class PublicApiTests
         && (line.Contains(".<Clone>$(", StringComparison.Ordinal) || line.Contains(".Equals(", StringComparison.Ordinal))
             ? line["virtual ".Length..]
             : line;
+
+    private static string[] ReadListWithForwarded(string path) =>
+        path == NodeList ? [.. ReadList(path), .. ReadList($"src/ActorQuorum.Abstractions/{ListName}")] : ReadList(path);
 
     private static string[] ReadList(string path) =>
         Path.Combine(Repository.Root, path) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests;
 using Google.Protobuf;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Bench;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

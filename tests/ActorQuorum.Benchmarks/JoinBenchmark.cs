@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Bench;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Benchmarks;
 

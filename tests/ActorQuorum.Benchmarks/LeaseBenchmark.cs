@@ -3,7 +3,7 @@ using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Benchmarks;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -4,7 +4,7 @@ using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;

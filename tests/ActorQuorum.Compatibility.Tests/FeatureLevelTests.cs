@@ -1,4 +1,5 @@
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
 using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.Log;
 using ActorQuorum.Snapshots;

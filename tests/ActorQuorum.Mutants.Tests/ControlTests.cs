@@ -7,6 +7,7 @@ public class ControlTests
 
     [Theory]
     [InlineData("src/ActorQuorum.Core/Raft/RaftCore.cs")]
+    [InlineData("src/ActorQuorum.Abstractions/Locks/QuorumLocks.cs")]
     [InlineData("src/ActorQuorum/Log/LogRecovery.cs")]
     public void The_unmodified_sources_pass(string file)
     {

@@ -5,10 +5,10 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Lease = "src/ActorQuorum/Locks/RenewedLease.cs";
-    private const string Lock = "src/ActorQuorum/Locks/QuorumLock.cs";
-    private const string Locks = "src/ActorQuorum/Locks/QuorumLocks.cs";
-    private const string Queue = "src/ActorQuorum/KeyValues/Locks/CandidateQueue.cs";
+    private const string Lease = "src/ActorQuorum.Abstractions/Locks/RenewedLease.cs";
+    private const string Lock = "src/ActorQuorum.Abstractions/Locks/QuorumLock.cs";
+    private const string Locks = "src/ActorQuorum.Abstractions/Locks/QuorumLocks.cs";
+    private const string Queue = "src/ActorQuorum.Abstractions/Locks/CandidateQueue.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

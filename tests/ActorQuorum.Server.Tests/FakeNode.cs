@@ -4,6 +4,7 @@ using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Tests.Etcd;
 
 namespace ActorQuorum.Server.Tests;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Bench;

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using ActorQuorum.Certificates;
 using ActorQuorum.Files;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Certificates;
 

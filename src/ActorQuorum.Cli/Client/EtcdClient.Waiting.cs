@@ -1,5 +1,5 @@
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Cli.Client;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Stores;
 using Grpc.Core;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Keys;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

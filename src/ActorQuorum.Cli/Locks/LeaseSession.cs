@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using Google.Protobuf;
 using Grpc.Core;

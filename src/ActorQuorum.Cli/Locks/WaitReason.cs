@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Locks;

@@ -2,10 +2,10 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
 using ActorQuorum.Files;
-using ActorQuorum.KeyValues.Etcd;
-using Member = ActorQuorum.KeyValues.Etcd.Member;
+using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Cli.Nodes;
 

@@ -1,5 +1,5 @@
-using ActorQuorum.Auth.Etcd;
 using ActorQuorum.Cli.Keys;
+using ActorQuorum.Etcd.Auth;
 using Google.Protobuf;
 using Spectre.Console;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 

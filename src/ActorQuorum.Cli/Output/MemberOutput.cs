@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;

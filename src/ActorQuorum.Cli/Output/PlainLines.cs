@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 

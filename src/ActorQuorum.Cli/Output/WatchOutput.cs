@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Transactions;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;

@@ -1,5 +1,5 @@
 using System.Buffers;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,5 +1,4 @@
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -30,7 +29,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
     public static bool IsRejection(string error) =>
-        error == AuthRefusal.BadToken.Error || error == AuthRefusal.OldCredentials.Error || error == AuthRefusal.NoUser.Error;
+        error is EtcdErrors.BadToken or EtcdErrors.OldCredentials or EtcdErrors.NoUser;
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
     /// <exception cref="RpcException">The login failed.</exception>

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Certificates;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Client.Calls;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using ActorQuorum.Auth;
-using ActorQuorum.Auth.Etcd;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Server.Etcd;
 using Google.Protobuf;
 using Grpc.Core;

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using System.Net;
 using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd;
@@ -229,7 +229,7 @@ internal sealed class CallAccess(
     private Caller GetCaller(AuthState auth, CertificateUser? certificate, ConnectionInfo connection)
     {
         if (certificate is null) return default;
-        if (auth.Users.TryGetValue(certificate.Name, out var user)) return Caller.ForUser(user);
+        if (auth.Users.TryGetValue(certificate.Name, out var user)) return user.ToCaller();
         if (!IsStarting) _unknownUsers.Add(certificate.Name, "certificate", connection);
         throw AuthRefusal.Denied.ToException();
     }

@@ -1,5 +1,5 @@
 using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd;
 using Grpc.Core;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;

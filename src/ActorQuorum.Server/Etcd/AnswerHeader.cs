@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Server.Etcd;

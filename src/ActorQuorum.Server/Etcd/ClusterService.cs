@@ -1,7 +1,6 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Gateway;
@@ -81,13 +80,13 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
     private static MemberId[] Ids(ulong first, IEnumerable<ulong> others) =>
         [.. others.Prepend(first).Distinct().Select(id => new MemberId(id))];
 
-    private IEnumerable<KeyValues.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
+    private IEnumerable<ActorQuorum.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
     {
         var useTls = isTls ?? context.GetHttpContext().Request.IsHttps;
         return members.Select(member => MemberUrls.ToWire(member, IsPeerTls, useTls));
     }
 
-    private async Task<IReadOnlyList<KeyValues.Etcd.Member>> ChangeAsync(
+    private async Task<IReadOnlyList<ActorQuorum.Etcd.Member>> ChangeAsync(
         ServerCallContext context, Func<IMembershipNode, Task<IReadOnlyList<MemberInfo>>> change)
     {
         if (node is not IMembershipNode membership)

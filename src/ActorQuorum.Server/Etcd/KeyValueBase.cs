@@ -1,5 +1,5 @@
 using System.Buffers;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;

@@ -1,5 +1,5 @@
 using ActorQuorum.Capabilities;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Auth;

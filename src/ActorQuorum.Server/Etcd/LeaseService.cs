@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Auth;

@@ -1,8 +1,7 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Etcd.Wire;
 using Grpc.Core;
@@ -113,7 +112,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        if (status.Problem is { } problem)
+        if (status.GetProblem() is { } problem)
         {
             response.Errors.Add($"actorquorum: {problem}");
         }

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Server.Etcd;
 

@@ -1,6 +1,5 @@
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Server.Etcd;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 

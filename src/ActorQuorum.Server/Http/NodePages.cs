@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Metrics;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Listening;
@@ -56,7 +56,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         var alarms = await ReadAlarmsAsync(context.RequestAborted);
         return alarms.Any(active => active.Alarm == AlarmType.Corrupt)
             ? Probe("data_corruption", "alarm activated: CORRUPT")
-            : node.Status.Problem is { } problem ? Probe("member", problem)
+            : node.Status.GetProblem() is { } problem ? Probe("member", problem)
             : Probe("linearizable_read", await ReadAsync(Consistency.Linearizable, context));
     }
 

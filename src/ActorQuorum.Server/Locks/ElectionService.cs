@@ -1,6 +1,6 @@
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Grpc;

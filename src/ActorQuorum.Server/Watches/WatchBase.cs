@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Etcd;
 using Grpc.Core;

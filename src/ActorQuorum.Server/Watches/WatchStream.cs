@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Watches;

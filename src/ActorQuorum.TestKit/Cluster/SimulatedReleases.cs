@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Features;

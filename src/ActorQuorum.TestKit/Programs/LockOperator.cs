@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

@@ -1,9 +1,9 @@
 using ActorQuorum.Actors.Logs;
 using ActorQuorum.Actors.Requests;
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 

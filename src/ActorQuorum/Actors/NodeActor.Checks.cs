@@ -2,8 +2,8 @@ using ActorQuorum.Actors.Checks;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Requests;
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.History;
 using Akka.Actor;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Requests;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Features;
 using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 using Akka.Actor;

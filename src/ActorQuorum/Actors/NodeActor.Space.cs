@@ -27,7 +27,7 @@ internal sealed partial class NodeActor
     {
         var disk = view.DiskSpace;
         if (disk == DiskSpace.Enough && !IsMemoryLow && !HasSpaceAlarm) return null;
-        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload))
+        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return null;
         return disk != DiskSpace.Enough
             ? "the leader's disk is nearly full; free some space, and writes will resume automatically"

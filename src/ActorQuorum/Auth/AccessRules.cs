@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Transactions;

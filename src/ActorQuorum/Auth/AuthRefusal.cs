@@ -1,3 +1,4 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;
@@ -11,14 +12,14 @@ internal static class AuthRefusal
     private const int Unauthenticated = 16;
 
     /// <summary>The user name is missing: the caller did not log in, or the request contains no name.</summary>
-    public static Refusal NoUser { get; } = new(InvalidArgument, "etcdserver: user name is empty");
+    public static Refusal NoUser { get; } = new(InvalidArgument, EtcdErrors.NoUser);
 
     public static Refusal LoginFailed { get; } = new(InvalidArgument, "etcdserver: authentication failed, invalid user ID or password");
 
     /// <summary>The user's password was changed after the token was issued, or the user was deleted.</summary>
-    public static Refusal OldCredentials { get; } = new(InvalidArgument, "etcdserver: revision of auth store is old");
+    public static Refusal OldCredentials { get; } = new(InvalidArgument, EtcdErrors.OldCredentials);
 
-    public static Refusal BadToken { get; } = new(Unauthenticated, "etcdserver: invalid auth token");
+    public static Refusal BadToken { get; } = new(Unauthenticated, EtcdErrors.BadToken);
 
     public static Refusal Denied { get; } = new(PermissionDenied, "etcdserver: permission denied");
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;

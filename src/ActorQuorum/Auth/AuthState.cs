@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;
@@ -68,7 +69,7 @@ internal sealed partial class AuthState
             : AuthRefusal.OldCredentials;
     }
 
-    public bool Permits(AuthUser user, KeyAccess access, KeyValues.KeyInterval interval) =>
+    public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
         user.IsRoot || GetRights(user, access).Include(interval);
 
     public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) =>

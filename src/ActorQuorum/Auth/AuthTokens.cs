@@ -4,6 +4,7 @@ using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Auth;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Auth;
 
@@ -17,4 +18,6 @@ internal sealed record AuthUser(
 
     /// <summary>The approximate memory usage. Role names are shared, so only their references are counted.</summary>
     public long SizeBytes => 250 + (2 * Name.Length) + PasswordHash.Length + (8 * Roles.Length);
+
+    public Caller ToCaller() => new(CallerKind.User, Name, CredentialRevision);
 }

@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Auth;
 

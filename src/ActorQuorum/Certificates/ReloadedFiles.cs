@@ -1,3 +1,5 @@
+using ActorQuorum.Tls;
+
 namespace ActorQuorum.Certificates;
 
 /// <summary>

@@ -17,7 +17,7 @@ internal static class NodeHealth
         {
             // The key is irrelevant: a linearizable read succeeds only if there is a leader and this node has caught up.
             await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
-            if (node.Status.Problem is { } problem) return new(failureStatus, problem);
+            if (node.Status.GetProblem() is { } problem) return new(failureStatus, problem);
             return HealthCheckResult.Healthy(node.IsLeader ? "This node is the leader." : $"The leader is {node.Leader?.Name}.");
         }
         catch (QuorumException error)
@@ -28,7 +28,7 @@ internal static class NodeHealth
         {
             return new(
                 failureStatus,
-                node.Status.Problem ?? $"No leader has confirmed the state of this node within {s_timeout.TotalSeconds} s.");
+                node.Status.GetProblem() ?? $"No leader has confirmed the state of this node within {s_timeout.TotalSeconds} s.");
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Stored;
 using ActorQuorum.Snapshots;
@@ -77,7 +78,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
             or CommandKind.DeleteRange or CommandKind.Compact or CommandKind.LeaseRevoke or CommandKind.LeasesExpired
             or CommandKind.SkipRevisions or CommandKind.LeaseTimes) return null;
         if (Activated.Any(alarm => alarm.Type == AlarmType.Corrupt) || Raised.Contains(s_unattributedCorruption)) return s_corrupt;
-        return HasNoSpace && Command.NeedsSpace(kind, request) ? s_noSpace : null;
+        return HasNoSpace && RequestCost.NeedsSpace(kind, request) ? s_noSpace : null;
     }
 
     /// <summary>Applies etcd's AlarmRequest and returns the new set. The answer lists the requested or changed alarms.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
 using ActorQuorum.Features;
 using Google.Protobuf;
 

@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+
 namespace ActorQuorum.KeyValues;
 
 /// <summary>An immutable set of keys, stored as sorted, disjoint ranges.</summary>

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;

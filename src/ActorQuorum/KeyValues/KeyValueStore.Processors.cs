@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.Features;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Processors;

@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Features;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;

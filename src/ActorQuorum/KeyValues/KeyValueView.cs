@@ -1,6 +1,7 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Leases;

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Transactions;
@@ -40,6 +41,14 @@ internal ref struct RequestCost
 
     /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
     private bool ScansHistory { get; init; }
+
+    /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
+    public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
+        !Command.TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);
+
+    public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
+        kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process
+        || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
 
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>
     public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index, long revision)
@@ -161,5 +170,16 @@ internal ref struct RequestCost
         _keysLeft -= Math.Min(scan.SkippedVersions, _mostSkipped);
         _mostSkipped = Math.Max(scan.SkippedVersions, _mostSkipped);
         return _keysLeft >= 0 && _bytesLeft >= 0;
+    }
+
+    private static bool HasPut(ReadOnlySpan<TxnOperation> operations)
+    {
+        foreach (ref readonly var operation in operations)
+        {
+            if (operation.Kind == TxnOperationKind.Put) return true;
+            if (operation.Nested is { } nested && (HasPut(nested.Success) || HasPut(nested.Failure))) return true;
+        }
+
+        return false;
     }
 }

@@ -1,6 +1,5 @@
 using System.Text;
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Processors;

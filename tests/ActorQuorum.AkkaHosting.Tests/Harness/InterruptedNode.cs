@@ -1,6 +1,6 @@
-using ActorQuorum.Capabilities;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Node;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 

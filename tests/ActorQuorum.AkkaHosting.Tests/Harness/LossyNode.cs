@@ -1,5 +1,5 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Node;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 

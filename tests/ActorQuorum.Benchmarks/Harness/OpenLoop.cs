@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;

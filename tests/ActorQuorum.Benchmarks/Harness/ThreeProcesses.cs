@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;

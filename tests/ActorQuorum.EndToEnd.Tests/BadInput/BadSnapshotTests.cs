@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text.RegularExpressions;
 using ActorQuorum.Cli.Offline;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Files;
@@ -126,7 +127,7 @@ public sealed partial class BadSnapshotTests : IDisposable
         var store = new KeyValueStore();
         for (var i = 0; i < 7; i++)
         {
-            store.Apply(i + 1, Command.Encode(CommandKind.Put, new KeyValues.Etcd.PutRequest
+            store.Apply(i + 1, Command.Encode(CommandKind.Put, new ActorQuorum.Etcd.PutRequest
             {
                 Key = Google.Protobuf.ByteString.CopyFromUtf8($"key{i}"),
                 Value = Google.Protobuf.ByteString.CopyFromUtf8(new string('v', 100)),

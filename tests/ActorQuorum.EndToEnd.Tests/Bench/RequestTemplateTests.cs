@@ -1,7 +1,7 @@
 using ActorQuorum.Cli;
 using ActorQuorum.Cli.Bench;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Bench;
 

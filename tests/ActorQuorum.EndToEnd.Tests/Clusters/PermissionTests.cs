@@ -27,7 +27,7 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
         await auth.RoleAddAsync(new() { Name = "a" });
         await auth.RoleGrantPermissionAsync(new()
         {
-            Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Auth.Etcd.Permission.Types.Type.Readwrite },
+            Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Etcd.Auth.Permission.Types.Type.Readwrite },
         });
         await auth.UserGrantRoleAsync(new() { User = "alice", Role = "a" });
         await auth.AuthEnableAsync(new());

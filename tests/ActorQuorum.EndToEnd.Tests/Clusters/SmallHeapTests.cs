@@ -1,6 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Clusters;

@@ -1,8 +1,8 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
-using static ActorQuorum.KeyValues.Etcd.RangeRequest.Types;
+using static ActorQuorum.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.RangeRequest.Types;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 

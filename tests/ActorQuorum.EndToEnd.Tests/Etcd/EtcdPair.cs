@@ -1,5 +1,5 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

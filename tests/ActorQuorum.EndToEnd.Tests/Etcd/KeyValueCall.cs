@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

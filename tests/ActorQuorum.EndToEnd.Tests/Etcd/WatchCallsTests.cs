@@ -1,7 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
-using static ActorQuorum.KeyValues.Etcd.WatchCreateRequest.Types;
+using static ActorQuorum.Etcd.WatchCreateRequest.Types;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd.Wire;
 using Grpc.Core;
 using Grpc.Net.Client;

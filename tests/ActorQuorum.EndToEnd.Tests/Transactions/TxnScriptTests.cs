@@ -1,7 +1,7 @@
 using ActorQuorum.Cli;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Transactions;

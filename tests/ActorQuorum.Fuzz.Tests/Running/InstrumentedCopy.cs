@@ -7,7 +7,10 @@ namespace ActorQuorum.Fuzz.Tests.Running;
 internal static class InstrumentedCopy
 {
     private static readonly string[] s_assemblies =
-        ["ActorQuorum.Core.dll", "ActorQuorum.dll", "ActorQuorum.Server.dll", "ActorQuorum.Voting.dll", "Google.Protobuf.dll"];
+    [
+        "ActorQuorum.Core.dll", "ActorQuorum.Abstractions.dll", "ActorQuorum.dll", "ActorQuorum.Server.dll", "ActorQuorum.Voting.dll",
+        "Google.Protobuf.dll",
+    ];
 
     /// <summary>Runs the copy with these arguments. Returns its exit code.</summary>
     public static int Run(IEnumerable<string> arguments)

@@ -1,10 +1,10 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Processors;
 using ActorQuorum.Snapshots;
@@ -100,7 +100,7 @@ internal static class StoreTargets
     private static IEnumerable<byte[]> CommandSamples()
     {
         var users = NewStore(withUsers: true).Auth.Users;
-        foreach (var caller in new[] { default, Caller.Process, Caller.ForUser(users["root"]), Caller.ForUser(users["a"]) })
+        foreach (var caller in new[] { default, Caller.Process, users["root"].ToCaller(), users["a"].ToCaller() })
         {
             var withUsers = (byte)(caller.Kind == CallerKind.User ? 1 : 0);
             foreach (var (kind, type) in s_kinds)

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
+using ActorQuorum.Etcd;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Server.Watches;
 using Google.Protobuf;
 using Grpc.Core;

@@ -15,11 +15,8 @@ internal sealed class ProjectCompiler
 
     private static readonly ConcurrentDictionary<string, Lazy<ProjectCompiler>> Projects = new();
 
-    private static readonly Dictionary<string, string> AssemblyNames = new()
-    {
-        ["src/ActorQuorum.Core"] = "ActorQuorum.Core",
-        ["src/ActorQuorum"] = "ActorQuorum",
-    };
+    /// <summary>The assemblies that can be mutated. Each references the ones before it.</summary>
+    private static readonly string[] Layers = ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum"];
 
     private readonly string _project;
     private readonly string _name;
@@ -29,7 +26,7 @@ internal sealed class ProjectCompiler
 
     private ProjectCompiler(string project)
     {
-        (_project, _name) = (project, AssemblyNames[project]);
+        (_project, _name) = (project, Path.GetFileName(project));
         foreach (var (path, text) in SourceTree.ReadSources(project))
             _trees.Add(path, CSharpSyntaxTree.ParseText(text, ParseOptions, path));
         _baseline = CSharpCompilation.Create(
@@ -70,7 +67,7 @@ internal sealed class ProjectCompiler
         {
             var file = Path.GetFileNameWithoutExtension(path);
             var isInRepository = MutantLoadContext.IsRepositoryAssembly(file);
-            var isDependency = file == "ActorQuorum.Core" && name != file;
+            var isDependency = Layers.TakeWhile(layer => layer != name).Contains(file);
             if (!isInRepository || isDependency) yield return MetadataReference.CreateFromFile(path);
         }
     }

@@ -1,9 +1,8 @@
 using System.Net;
-using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;

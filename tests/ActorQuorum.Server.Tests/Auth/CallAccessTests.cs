@@ -1,7 +1,7 @@
 using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;
@@ -94,7 +94,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var anonymous = Context("/");
         anonymous.GetHttpContext().Features.Set(new CertificateUser("alice"));
-        _access.GetCaller(anonymous).ShouldBe(Caller.ForUser(_access.State.Users["alice"]));
+        _access.GetCaller(anonymous).ShouldBe(_access.State.Users["alice"].ToCaller());
 
         var loggedIn = As("root");
         loggedIn.GetHttpContext().Features.Set(new CertificateUser("alice"));

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Listening;
 using ActorQuorum.Tests.PublicApi;
 using Google.Protobuf;

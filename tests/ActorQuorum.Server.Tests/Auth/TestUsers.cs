@@ -1,7 +1,7 @@
 using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Surveys;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Metrics;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;

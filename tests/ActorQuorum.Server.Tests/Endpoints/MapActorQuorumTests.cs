@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Tests.Hosting;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Builder;

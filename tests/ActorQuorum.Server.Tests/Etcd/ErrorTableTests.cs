@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
 using Google.Protobuf;
 

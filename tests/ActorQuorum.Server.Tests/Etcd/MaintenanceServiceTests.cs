@@ -1,5 +1,5 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
 using Google.Protobuf;
 

@@ -1,7 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Tests.PublicApi;
 using Akka.Configuration;
-using Member = ActorQuorum.KeyValues.Etcd.Member;
+using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Etcd.Wire.V3Election;

@@ -1,6 +1,6 @@
 using System.Net;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Http;

@@ -1,7 +1,6 @@
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Server.Tests.Http;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 

@@ -4,6 +4,7 @@ using ActorQuorum.Certificates;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Server.Tests.Listening;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Startup;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting;
@@ -57,7 +58,7 @@ public sealed class NodeActorTests
     {
         var store = new KeyValueStore();
         for (var i = 0; i < 3; i++) store.Apply(1, StoredText.Put("key", $"{i}"));
-        store.Apply(1, Command.Encode(CommandKind.Compact, new KeyValues.Etcd.CompactionRequest { Revision = 3 }));
+        store.Apply(1, Command.Encode(CommandKind.Compact, new ActorQuorum.Etcd.CompactionRequest { Revision = 3 }));
         _node.Turn(NodeRig.Other);
         _node.Peers.Take();
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Requests;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.KeyValues;

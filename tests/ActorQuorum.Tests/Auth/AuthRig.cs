@@ -1,7 +1,8 @@
 using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using Google.Protobuf;
 using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
 
@@ -69,7 +70,7 @@ internal sealed class AuthRig
         return GetCaller(user);
     }
 
-    public Caller GetCaller(string user) => Caller.ForUser(State.Users[user]);
+    public Caller GetCaller(string user) => State.Users[user].ToCaller();
 
     public CommandResult Put(string key, Caller caller) =>
         Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key) }, caller);

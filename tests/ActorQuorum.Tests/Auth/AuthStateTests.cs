@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Tests.StateMachines;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.Tests.StateMachines;
 using FsCheck;
 using FsCheck.Fluent;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Certificates;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Tests.Certificates;
 

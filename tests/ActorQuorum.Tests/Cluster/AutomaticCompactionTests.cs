@@ -1,5 +1,5 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.KeyValues;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;
@@ -60,7 +60,7 @@ public sealed class AutomaticCompactionTests
     [
         .. _cluster.Invariants.Committed.Entries.Select(committed => committed.Entry).Where(entry => entry.Kind == EntryKind.Command)
             .Select(entry => Command.TryDecode(entry.Payload, out var kind, out var request) && kind == CommandKind.Compact
-                ? KeyValues.Etcd.CompactionRequest.Parser.ParseFrom(request.Span).Revision : 0)
+                ? ActorQuorum.Etcd.CompactionRequest.Parser.ParseFrom(request.Span).Revision : 0)
             .Where(revision => revision > 0),
     ];
 }

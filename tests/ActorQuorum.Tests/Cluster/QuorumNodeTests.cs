@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Tests.PublicApi;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,5 +1,4 @@
 using ActorQuorum.DistributedLock;
-using ActorQuorum.KeyValues.Locks;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.PublicApi;

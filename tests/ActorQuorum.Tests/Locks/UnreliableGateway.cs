@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Locks;

@@ -1,5 +1,5 @@
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Tests.PublicApi;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;

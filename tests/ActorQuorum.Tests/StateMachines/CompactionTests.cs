@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using FsCheck;

@@ -1,6 +1,7 @@
 using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachines;

@@ -1,5 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using FsCheck;
@@ -47,7 +48,7 @@ public sealed class LeaseTests
         _store.Apply(1, LeaseRequests.Revoke(7)).Revision.ShouldBe(1);
         Grant(7);
         _store.Apply(1, LeaseRequests.Expire([7])).Revision.ShouldBe(1);
-        LeaseAnswers.ReadIds(_store.View.Query(LeaseRequests.All()).Payload).ShouldBeEmpty();
+        LeaseLeasesResponse.Parser.ParseFrom(_store.View.Query(LeaseRequests.All()).Payload.Span).Leases.ShouldBeEmpty();
     }
 
     [Fact]
@@ -190,7 +191,9 @@ public sealed class LeaseTests
     private string Changes() =>
         _store.TakeLeaseChanges() is { } changes ? string.Join(", ", changes.Changes.Select(change => $"{change.Kind} {change.Id}")) : "";
 
-    private string GetKeys(long id) => string.Concat(LeaseAnswers.ReadKeys(_store.View.Query(LeaseRequests.Keys(id)).Payload));
+    private string GetKeys(long id) => string.Concat(
+        LeaseTimeToLiveResponse.Parser.ParseFrom(_store.View.Query(LeaseRequests.Keys(id)).Payload.Span).Keys
+            .Select(key => key.ToStringUtf8()));
 
     private string GetExistingKeys() => string.Concat(
         RangeResponse.Parser.ParseFrom(_store.View.Query(Command.Encode(

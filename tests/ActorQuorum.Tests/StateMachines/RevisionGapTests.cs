@@ -1,10 +1,12 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Node;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Storage;
 using Google.Protobuf;

@@ -1,6 +1,7 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Snapshots;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using FsCheck;

@@ -1,6 +1,6 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.Compare.Types;
 
 namespace ActorQuorum.Tests.StateMachines;
 

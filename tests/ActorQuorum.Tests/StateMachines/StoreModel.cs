@@ -1,6 +1,6 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.RangeRequest.Types;
+using static ActorQuorum.Etcd.RangeRequest.Types;
 
 namespace ActorQuorum.Tests.StateMachines;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Index;
 using ActorQuorum.Tests.StateMachines.Transactions;
 using FsCheck;

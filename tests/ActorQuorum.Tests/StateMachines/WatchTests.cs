@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Watches;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;

@@ -1,8 +1,9 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Etcd;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Snapshots;
 using Google.Protobuf;
 

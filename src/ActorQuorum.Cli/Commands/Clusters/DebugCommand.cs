@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Debugging;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

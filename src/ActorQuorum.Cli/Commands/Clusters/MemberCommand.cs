@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -5,8 +5,8 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues.Etcd;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;

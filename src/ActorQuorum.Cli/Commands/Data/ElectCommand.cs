@@ -2,8 +2,8 @@ using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using Google.Protobuf;
 

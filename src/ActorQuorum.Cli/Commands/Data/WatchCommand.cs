@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Net;
-using ActorQuorum.Certificates;
 using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using ActorQuorum.Auth.Etcd;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Etcd.Auth;
 
 namespace ActorQuorum.Cli.Commands.Users;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Features;
 using ActorQuorum.KeyValues;

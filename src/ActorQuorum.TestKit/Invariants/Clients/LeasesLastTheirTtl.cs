@@ -1,5 +1,5 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Invariants.Replication;

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Leases;
 
 namespace ActorQuorum.KeyValues.Index;

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Index;

@@ -36,38 +36,6 @@ internal static class LeaseAnswers
         return (ttl, granted);
     }
 
-    public static IReadOnlyList<Bytes> ReadKeys(ReadOnlyMemory<byte> payload)
-    {
-        List<Bytes> keys = [];
-        var reader = new WireReader(payload.Span);
-        while (reader.Next())
-        {
-            if (reader.Tag == WireReader.MakeTag(5, WireType.Length)) keys.Add(new(reader.Bytes(payload)));
-            else reader.Skip();
-        }
-
-        return keys;
-    }
-
-    public static IReadOnlyList<long> ReadIds(ReadOnlyMemory<byte> payload)
-    {
-        List<long> ids = [];
-        var reader = new WireReader(payload.Span);
-        while (reader.Next())
-        {
-            if (reader.Tag != WireReader.MakeTag(2, WireType.Length))
-            {
-                reader.Skip();
-                continue;
-            }
-
-            LeaseFields.Read(reader.Bytes(payload), out var status);
-            ids.Add(status.Id);
-        }
-
-        return ids;
-    }
-
     public static ReadOnlyMemory<byte> EncodeKeys(Lease lease)
     {
         long size = 0;

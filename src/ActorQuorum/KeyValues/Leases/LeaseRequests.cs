@@ -1,4 +1,4 @@
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.KeyValues.Leases;

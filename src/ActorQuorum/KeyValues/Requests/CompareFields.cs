@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
 

@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>The fields of a DeleteRangeRequest. Byte fields are slices of the request.</summary>

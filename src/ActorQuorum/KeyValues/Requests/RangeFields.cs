@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>The sort order of a range. The values match etcd's.</summary>

@@ -1,3 +1,5 @@
+using ActorQuorum.Etcd;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>
@@ -19,7 +21,7 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal NoKey { get; } = new(InvalidArgument, "etcdserver: key is not provided");
 
     /// <summary>The lease does not exist or has expired.</summary>
-    public static Refusal NoSuchLease { get; } = new(NotFound, "etcdserver: requested lease not found");
+    public static Refusal NoSuchLease { get; } = new(NotFound, EtcdErrors.NoSuchLease);
 
     public static Refusal LeaseExists { get; } = new(FailedPrecondition, "etcdserver: lease already exists");
 

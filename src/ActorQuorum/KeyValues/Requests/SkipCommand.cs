@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Requests;

@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>The fields of one kind of message. They are read without copying the message.</summary>
@@ -23,5 +25,14 @@ internal static class WireFields
         }
 
         return !reader.IsDamaged;
+    }
+
+    /// <summary>Reads the first two fields of RangeRequest and DeleteRangeRequest.</summary>
+    public static bool TryReadField(this ref KeyInterval interval, ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        if (reader.Tag == (1 << 3 | (uint)WireType.Length)) interval.Start = reader.Bytes(message);
+        else if (reader.Tag == (2 << 3 | (uint)WireType.Length)) interval.RangeEnd = reader.Bytes(message);
+        else return false;
+        return true;
     }
 }

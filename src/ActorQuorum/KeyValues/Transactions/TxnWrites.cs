@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Requests;
 namespace ActorQuorum.KeyValues.Transactions;
 

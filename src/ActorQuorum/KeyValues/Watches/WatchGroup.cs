@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.KeyValues.Watches;
 

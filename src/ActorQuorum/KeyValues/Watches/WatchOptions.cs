@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Watches;

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Certificates;
+using ActorQuorum.Tls;
 using Akka.Configuration;
 
 namespace ActorQuorum.Remoting.Sockets;

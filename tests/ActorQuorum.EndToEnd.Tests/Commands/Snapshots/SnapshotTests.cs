@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 

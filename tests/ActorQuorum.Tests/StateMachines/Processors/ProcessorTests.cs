@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Processors;
 using ActorQuorum.Stores;

@@ -1,5 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 

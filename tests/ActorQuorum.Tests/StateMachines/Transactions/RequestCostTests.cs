@@ -1,5 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;

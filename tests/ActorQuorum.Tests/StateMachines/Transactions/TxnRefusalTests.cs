@@ -1,8 +1,9 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.Compare.Types;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;

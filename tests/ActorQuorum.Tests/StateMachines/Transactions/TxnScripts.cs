@@ -1,8 +1,8 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.Compare.Types;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;
 

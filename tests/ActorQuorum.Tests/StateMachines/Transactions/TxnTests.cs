@@ -1,7 +1,8 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.Requests;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.Compare.Types;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;

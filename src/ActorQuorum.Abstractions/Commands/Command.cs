@@ -1,0 +1,159 @@
+using System.Buffers.Binary;
+using System.Text;
+using Google.Protobuf;
+
+namespace ActorQuorum.Commands;
+
+/// <summary>The kind of a command or query. The numbers are stored in the log and sent between nodes.</summary>
+internal enum CommandKind : byte
+{
+    /// <summary>A command: etcd's PutRequest.</summary>
+    Put = 1,
+
+    /// <summary>A command: etcd's DeleteRangeRequest.</summary>
+    DeleteRange = 2,
+
+    /// <summary>A query: etcd's RangeRequest.</summary>
+    Range = 3,
+
+    /// <summary>A command, or a query if it is read-only: etcd's TxnRequest.</summary>
+    Txn = 4,
+
+    /// <summary>A command: etcd's CompactionRequest.</summary>
+    Compact = 5,
+
+    /// <summary>A command: a processor's name and its payload.</summary>
+    Process = 6,
+
+    /// <summary>A command: etcd's LeaseGrantRequest with an id.</summary>
+    LeaseGrant = 7,
+
+    /// <summary>A command: etcd's LeaseRevokeRequest.</summary>
+    LeaseRevoke = 8,
+
+    /// <summary>A command proposed by the leader: the ids of expired leases.</summary>
+    LeasesExpired = 9,
+
+    Auth = 10,
+
+    /// <summary>A command, or a query if it only lists alarms: etcd's AlarmRequest.</summary>
+    Alarm = 11,
+
+    /// <summary>A command proposed by the leader: etcd's AlarmRequest, for an alarm that is raised and cleared automatically.</summary>
+    ClusterAlarm = 12,
+
+    /// <summary>A command that a restore, <c>solo</c> or <c>recover</c> writes into the log.</summary>
+    SkipRevisions = 13,
+
+    /// <summary>A command proposed by the leader: the remaining time of leases, for later leaders.</summary>
+    LeaseTimes = 14,
+
+    /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
+    LeaseKeepAlive = 20,
+
+    /// <summary>A query that only the leader can answer: etcd's LeaseTimeToLiveRequest, without the keys.</summary>
+    LeaseTimeToLive = 21,
+
+    /// <summary>A query for the keys of a lease: etcd's LeaseTimeToLiveRequest.</summary>
+    LeaseKeys = 22,
+
+    /// <summary>A query for all leases: etcd's LeaseLeasesRequest.</summary>
+    Leases = 23,
+
+    /// <summary>A query that only checks whether the caller may renew a lease: etcd's LeaseKeepAliveRequest.</summary>
+    LeaseAccess = 24,
+
+    /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
+    HashKV = 30,
+}
+
+/// <summary>
+/// Encodes commands and queries: a format byte, a kind byte, the user (if any), and the etcd request exactly as the client sent it.
+/// The format byte identifies the kind of caller.
+/// </summary>
+internal static class Command
+{
+    /// <summary>The size of the format and kind bytes. A request buffer must reserve this much space before the client's message.</summary>
+    public const int PrefixBytes = 2;
+
+    private const byte AnonymousFormat = 1;
+    private const byte UserFormat = 2;
+    private const byte ProcessFormat = 3;
+    private const int UserHeaderBytes = sizeof(int) + sizeof(long);
+
+    /// <summary>
+    /// Writes the prefix into the <see cref="PrefixBytes"/> reserved in front of the message. The message is copied only if the caller
+    /// is a user, whose name needs additional space.
+    /// </summary>
+    public static ReadOnlyMemory<byte> AddPrefix(byte[] buffer, CommandKind kind, in Caller caller = default)
+    {
+        if (caller.Kind == CallerKind.User) return EncodeWithUser(buffer.AsSpan(PrefixBytes), kind, caller);
+        buffer[0] = caller.Kind == CallerKind.Process ? ProcessFormat : AnonymousFormat;
+        buffer[1] = (byte)kind;
+        return buffer;
+    }
+
+    public static ReadOnlyMemory<byte> Encode(CommandKind kind, IMessage request, in Caller caller = default)
+    {
+        var buffer = new byte[PrefixBytes + request.CalculateSize()];
+        request.WriteTo(buffer.AsSpan(PrefixBytes));
+        return AddPrefix(buffer, kind, caller);
+    }
+
+    /// <summary>Whether a query can only be answered by the leader, because no other node knows the remaining time of a lease.</summary>
+    public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
+        query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
+
+    public static bool IsTxn(ReadOnlyMemory<byte> command) =>
+        command.Length >= PrefixBytes && (CommandKind)command.Span[1] == CommandKind.Txn;
+
+    public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
+        TryDecode(command, out kind, out request, out _);
+
+    /// <summary>Splits a command into its parts. Returns false if the prefix is malformed or has an unknown format.</summary>
+    public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
+    {
+        (kind, request, caller) = (default, default, default);
+        if (command.Length < PrefixBytes) return false;
+        kind = (CommandKind)command.Span[1];
+        request = command[PrefixBytes..];
+        switch (command.Span[0])
+        {
+            case AnonymousFormat:
+                return true;
+            case ProcessFormat:
+                caller = Caller.Process;
+                return true;
+            case UserFormat:
+                return TryReadUser(ref request, out caller);
+            default:
+                return false;
+        }
+    }
+
+    /// <remarks>The kind byte is followed by the name's length (4 bytes), the credential revision (8 bytes) and the name.</remarks>
+    private static byte[] EncodeWithUser(ReadOnlySpan<byte> message, CommandKind kind, in Caller caller)
+    {
+        var nameBytes = Encoding.UTF8.GetByteCount(caller.User!);
+        var command = new byte[PrefixBytes + UserHeaderBytes + nameBytes + message.Length];
+        command[0] = UserFormat;
+        command[1] = (byte)kind;
+        BinaryPrimitives.WriteInt32LittleEndian(command.AsSpan(PrefixBytes), nameBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(command.AsSpan(PrefixBytes + sizeof(int)), caller.CredentialRevision);
+        Encoding.UTF8.GetBytes(caller.User!, command.AsSpan(PrefixBytes + UserHeaderBytes));
+        message.CopyTo(command.AsSpan(PrefixBytes + UserHeaderBytes + nameBytes));
+        return command;
+    }
+
+    private static bool TryReadUser(ref ReadOnlyMemory<byte> rest, out Caller caller)
+    {
+        caller = default;
+        if (rest.Length < UserHeaderBytes) return false;
+        var nameBytes = BinaryPrimitives.ReadInt32LittleEndian(rest.Span);
+        if ((uint)nameBytes > (uint)(rest.Length - UserHeaderBytes)) return false;
+        var name = Encoding.UTF8.GetString(rest.Span.Slice(UserHeaderBytes, nameBytes));
+        caller = new(CallerKind.User, name, BinaryPrimitives.ReadInt64LittleEndian(rest.Span[sizeof(int)..]));
+        rest = rest[(UserHeaderBytes + nameBytes)..];
+        return true;
+    }
+}

@@ -1,0 +1,117 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// A contender for a lock or an election. The candidate whose key was created first holds the lock or is the leader. Each of the others
+/// waits for its predecessor's key to be deleted, so a release wakes only one client.
+/// </summary>
+/// <param name="Name">The name of the lock or the election.</param>
+/// <param name="Key">The candidate's key. It is deleted when the client's lease expires or is revoked.</param>
+/// <param name="CreateRevision">The revision that created the key. It increases with each new holder.</param>
+internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRevision)
+{
+    private const byte Separator = (byte)'/';
+
+    /// <summary>
+    /// Builds the key NAME/LEASE, with the lease id in hexadecimal. This matches etcd's Go client, so both can compete for the same
+    /// lock. A nonzero <paramref name="number"/> is appended, so that several candidates can share a lease.
+    /// </summary>
+    public static ByteString CreateKey(ByteString name, long lease, long number = 0)
+    {
+        var suffix = number == 0
+            ? string.Create(CultureInfo.InvariantCulture, $"{lease:x}")
+            : string.Create(CultureInfo.InvariantCulture, $"{lease:x}-{number:x}");
+        return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(suffix)]);
+    }
+
+    public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
+
+    /// <summary>
+    /// Builds a transaction that adds a candidate and reads its position in the queue. An existing key is left unchanged.
+    /// </summary>
+    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
+    {
+        Compare = { CreatedAt(key, 0) },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = LastTwoKeys(name) } },
+        Failure = { new RequestOp { RequestRange = new() { Key = key } } },
+    };
+
+    /// <summary>Builds a transaction that deletes the key, unless the key has since been deleted or re-created.</summary>
+    public static TxnRequest Leave(ByteString key, long createRevision) => new()
+    {
+        Compare = { CreatedAt(key, createRevision) },
+        Success = { new RequestOp { RequestDeleteRange = new() { Key = key } } },
+    };
+
+    /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
+    /// <remarks>The key keeps its current lease if it would not count as a candidate with the new one.</remarks>
+    public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
+    {
+        Compare = { CreatedAt(key, createRevision) },
+        Success =
+        {
+            CandidateKey.IsNamedAfter(key.Span, lease)
+                ? Put(key, lease, value)
+                : new() { RequestPut = new() { Key = key, Value = value, IgnoreLease = true } },
+        },
+    };
+
+    /// <summary>Selects the key that was created first.</summary>
+    public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
+
+    /// <summary>Selects this candidate's key and the key created before it, which may not belong to a candidate.</summary>
+    public RangeRequest QueryPosition()
+    {
+        var request = LastTwoKeys(Name);
+        request.MaxCreateRevision = CreateRevision;
+        return request;
+    }
+
+    /// <param name="answer">The response to <see cref="QueryPosition"/>, or the range in the response to <see cref="Join"/>.</param>
+    /// <param name="predecessor">The predecessor's key, or null if this candidate is first.</param>
+    /// <returns>Whether this candidate's key exists.</returns>
+    public bool TryReadPosition(RangeResponse answer, out ByteString? predecessor)
+    {
+        predecessor = answer.Kvs.Count > 1 ? answer.Kvs[1].Key : null;
+        return answer.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && CandidateKey.Matches(Name, own);
+    }
+
+    private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
+
+    /// <summary>Omits the values, because a candidate keeps the response for as long as it waits.</summary>
+    private static RangeRequest LastTwoKeys(ByteString name)
+    {
+        var request = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2);
+        request.KeysOnly = true;
+        return request;
+    }
+
+    private static RangeRequest Select(ByteString name, RangeRequest.Types.SortOrder order, long limit)
+    {
+        var keys = AllKeys(name);
+        return new()
+        {
+            Key = ByteString.CopyFrom(keys.Start.Span),
+            RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span),
+            SortTarget = RangeRequest.Types.SortTarget.Create,
+            SortOrder = order,
+            Limit = limit,
+        };
+    }
+
+    private static Compare CreatedAt(ByteString key, long revision) => new()
+    {
+        Key = key,
+        Target = Compare.Types.CompareTarget.Create,
+        Result = Compare.Types.CompareResult.Equal,
+        CreateRevision = revision,
+    };
+
+    private static RequestOp Put(ByteString key, long lease, ByteString value) =>
+        new() { RequestPut = new() { Key = key, Value = value, Lease = lease } };
+}

@@ -1,0 +1,50 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>Tells the keys of candidates from other keys below NAME/, such as data or the candidates for the lock NAME/PART.</summary>
+internal static class CandidateKey
+{
+    // A generated lease id has this many hexadecimal digits.
+    private const int MinIdDigits = 14;
+    private const int MaxIdDigits = 16;
+
+    // The length of the longest LEASE-NUMBER.
+    private const int MaxSuffixBytes = (2 * MaxIdDigits) + 1;
+
+    private static readonly SearchValues<char> s_hexDigits = SearchValues.Create("0123456789abcdef");
+
+    /// <summary>Whether a key below NAME/ belongs to a candidate for <paramref name="name"/>.</summary>
+    public static bool Matches(ByteString name, KeyValue key) => Matches(name, key.Key.Span, key.Lease);
+
+    /// <inheritdoc cref="Matches(ByteString, KeyValue)"/>
+    public static bool Matches(ByteString name, ReadOnlySpan<byte> key, long lease) =>
+        key.LastIndexOf((byte)'/') == name.Length && IsNamedAfter(key, lease);
+
+    /// <summary>Whether a key has a lease, and the key's last part is a lease id in a form that some client writes.</summary>
+    public static bool IsNamedAfter(ReadOnlySpan<byte> key, long lease)
+    {
+        var suffix = key[(key.LastIndexOf((byte)'/') + 1)..];
+        if (lease == 0 || suffix.Length is 0 or > MaxSuffixBytes) return false;
+        var id = Encoding.Latin1.GetString(suffix);
+
+        // The .NET locks append a number.
+        if (id.IndexOf('-', 1) is > 0 and var dash)
+        {
+            if (!IsHex(id.AsSpan(dash + 1))) return false;
+            id = id[..dash];
+        }
+
+        // A leader can move its key to another lease, so any generated id counts. Go writes a sign, and etcd3 for Node.js writes decimals.
+        return (id.Length is >= MinIdDigits and <= MaxIdDigits && IsHex(id))
+            || id == lease.ToString("x", CultureInfo.InvariantCulture)
+            || (lease < 0 && id == "-" + unchecked(-lease).ToString("x", CultureInfo.InvariantCulture))
+            || id == lease.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private static bool IsHex(ReadOnlySpan<char> text) => !text.IsEmpty && !text.ContainsAnyExcept(s_hexDigits);
+}

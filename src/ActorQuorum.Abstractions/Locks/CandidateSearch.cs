@@ -1,0 +1,70 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>Finds candidates among the other keys below NAME/. It reads all those keys only if one of them is in the way.</summary>
+internal sealed class CandidateSearch(QuorumStore store)
+{
+    public const int PageKeys = 1000;
+
+    /// <summary>Finds the holder of a lock, or the leader of an election.</summary>
+    /// <returns>The first candidate; the oldest key of any kind if there is no candidate; the revision of the read.</returns>
+    public async Task<(KeyValue? First, KeyValue? OtherKey, long Revision)> FindFirstAsync(
+        ByteString name, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (found, revision) = await store.RangeAsync(Candidate.First(name), cancellationToken).AnyContext();
+            var oldest = found.Kvs.FirstOrDefault();
+            if (oldest is null || CandidateKey.Matches(name, oldest)) return (oldest, null, revision);
+            var (first, _) = await ScanAsync(name, revision, cancellationToken).AnyContext();
+            if (first is null) return (null, oldest, revision);
+            (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).AnyContext();
+            if (found.Kvs is [var current] && current.CreateRevision == first.CreateRevision) return (current, null, revision);
+        }
+    }
+
+    /// <summary>Corrects a position whose predecessor is not a candidate.</summary>
+    public async Task<JoinedCandidate> SkipOtherKeysAsync(JoinedCandidate joined, CancellationToken cancellationToken)
+    {
+        var candidate = joined.Candidate;
+        if (joined.Position?.Kvs is not [var own, var before] || own.CreateRevision != candidate.CreateRevision
+            || CandidateKey.Matches(candidate.Name, before))
+            return joined;
+        var (_, predecessor) = await ScanAsync(candidate.Name, candidate.CreateRevision - 1, cancellationToken).AnyContext();
+        if (predecessor is not null) return joined with { Position = new() { Kvs = { own, predecessor } } };
+
+        // The candidate's own key may have been deleted during the scan.
+        var request = new RangeRequest { Key = candidate.Key, KeysOnly = true };
+        var (position, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
+        return joined with { Position = position, Revision = revision };
+    }
+
+    /// <summary>
+    /// Finds the oldest and the newest candidate that joined up to a past revision. The pages need no common revision, because such
+    /// candidates can only leave.
+    /// </summary>
+    private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
+    {
+        // A lease id starts with a minus sign or a hexadecimal digit.
+        var request = new RangeRequest { Key = Concat(name, "/-"u8), RangeEnd = Concat(name, "/g"u8), KeysOnly = true, Limit = PageKeys };
+        KeyValue? oldest = null, newest = null;
+        while (true)
+        {
+            var (page, _) = await store.RangeAsync(request, cancellationToken).AnyContext();
+            foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && CandidateKey.Matches(name, key)))
+            {
+                if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
+                if (newest is null || key.CreateRevision > newest.CreateRevision) newest = key;
+            }
+
+            if (!page.More) return (oldest, newest);
+            request.Key = Concat(page.Kvs[^1].Key, [0]);
+        }
+    }
+
+    private static ByteString Concat(ByteString start, ReadOnlySpan<byte> end) => ByteString.CopyFrom([.. start.Span, .. end]);
+}

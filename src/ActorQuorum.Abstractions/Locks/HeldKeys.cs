@@ -1,0 +1,134 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// The keys of the locks that are held with one lease. A lock is lost if its key is deleted or removed from the lease. A watch reports
+/// this at once. All keys are also checked after each renewal, because watches are limited and can fall silent.
+/// </summary>
+internal sealed class HeldKeys
+{
+    /// <summary>Each watch of a client is an HTTP/2 stream, and a server may allow only 100 of them.</summary>
+    public const int MaxWatches = 32;
+
+    // Most locks are released sooner, and need no watch.
+    private static readonly TimeSpan s_watchDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_checkTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly QuorumStore _store;
+    private readonly RenewedLease _lease;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ByteString, Action> _onLost = [];
+    private readonly Dictionary<ByteString, CancellationTokenSource> _watches = [];
+    private readonly HashSet<ByteString> _unwatchedKeys = [];
+    private Task _check = Task.CompletedTask;
+
+    public HeldKeys(QuorumStore store, RenewedLease lease)
+    {
+        (_store, _lease) = (store, lease);
+        lease.Renewed += StartCheck;
+    }
+
+    public bool Contains(ByteString key)
+    {
+        lock (_gate) return _onLost.ContainsKey(key);
+    }
+
+    /// <summary>Adds a key that was created with the lease. <paramref name="onLost"/> is called at most once.</summary>
+    public void Add(ByteString key, Action onLost)
+    {
+        lock (_gate)
+        {
+            _onLost.Add(key, onLost);
+            if (_watches.Count < MaxWatches) StartWatch(key);
+            else _unwatchedKeys.Add(key);
+        }
+    }
+
+    /// <returns>The key's callback, or null if the key was already removed.</returns>
+    public Action? Remove(ByteString key)
+    {
+        lock (_gate)
+        {
+            _unwatchedKeys.Remove(key);
+            if (_watches.Remove(key, out var watch))
+            {
+                _ = StopWatchAsync(watch);
+                if (_unwatchedKeys.FirstOrDefault() is { } next && _unwatchedKeys.Remove(next)) StartWatch(next);
+            }
+
+            return _onLost.Remove(key, out var onLost) ? onLost : null;
+        }
+    }
+
+    private static async Task StopWatchAsync(CancellationTokenSource watch)
+    {
+        using (watch) await watch.SignalAsync().AnyContext();
+    }
+
+    private void StartWatch(ByteString key)
+    {
+        var watch = _watches[key] = CancellationTokenSource.CreateLinkedTokenSource(_lease.Lost);
+        _ = WatchAsync(key, watch.Token);
+    }
+
+    private async Task WatchAsync(ByteString key, CancellationToken stop)
+    {
+        for (var pause = s_watchDelay; ; pause = s_retryPause)
+        {
+            await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.IsCancellationRequested) return;
+            try
+            {
+                if (await WaitForLossAsync(key, stop).AnyContext()) Remove(key)?.Invoke();
+            }
+            catch (Exception e) when (e is QuorumException or CompactedException or OperationCanceledException)
+            {
+                // The next attempt reads the key again, so it misses nothing.
+            }
+            catch (Exception e) when (e is NotSupportedException or ObjectDisposedException)
+            {
+                return; // The store has no watches, or its client is closed.
+            }
+        }
+    }
+
+    /// <returns>False if the watch ended first.</returns>
+    private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
+    {
+        var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();
+        if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
+        await foreach (var changes in _store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, stop).AnyContext())
+            if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
+        return false;
+    }
+
+    private void StartCheck()
+    {
+        if (_check.IsCompleted) _check = CheckAsync();
+    }
+
+    private async Task CheckAsync()
+    {
+        // List the keys before the request, because the response may lack a key that is added later.
+        HashSet<ByteString> missingKeys;
+        lock (_gate) missingKeys = [.. _onLost.Keys];
+        if (missingKeys.Count == 0) return;
+        try
+        {
+            using var timeout = new CancellationTokenSource(s_checkTimeout, Scheduler.Time);
+            if (await _store.Leases.GetAsync(_lease.Id, timeout.Token).AnyContext() is { } lease)
+                missingKeys.ExceptWith(lease.Keys.Select(key => key.ToByteString()));
+            foreach (var key in missingKeys) Remove(key)?.Invoke();
+        }
+        catch (Exception e) when (e is QuorumException or OperationCanceledException)
+        {
+            // The next renewal starts another check.
+        }
+    }
+}

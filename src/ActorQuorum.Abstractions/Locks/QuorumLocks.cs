@@ -1,0 +1,245 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// Distributed locks, granted in the order that requests reach the leader. All locks of an instance share one lease, so 1,000 locks need
+/// no more keep-alives than a single lock. The locks are compatible with <c>aq lock</c> and <c>etcdctl lock</c>.
+/// </summary>
+/// <remarks>
+/// The locks <c>a</c> and <c>a/b</c> are independent, and a data key such as <c>a/1</c> does not block the lock <c>a</c>.
+/// </remarks>
+public sealed class QuorumLocks : IAsyncDisposable, IDisposable
+{
+    /// <summary>The maximum length of a lock name, in UTF-8 bytes.</summary>
+    public const int MaxNameBytes = 1024;
+
+    private const int MaxAttempts = 3;
+
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
+
+    private readonly QuorumStore _store;
+    private readonly QuorumLockOptions _options;
+    private readonly CandidateQueue _queue;
+    private readonly CandidateSearch _search;
+    private readonly ByteString _holder;
+    private readonly Lock _gate = new();
+    private Task<LockSession>? _session;
+    private bool _isDisposed;
+    private long _lastNumber;
+
+    private enum WaitResult
+    {
+        Acquired,
+        TimedOut,
+
+        /// <summary>The candidate's key was deleted, or its lease was lost.</summary>
+        Lost,
+    }
+
+    /// <summary>Initializes a new instance. The lease is requested when the first lock is acquired.</summary>
+    /// <param name="store">The cluster's key-value store.</param>
+    /// <param name="options">The settings, or null for the defaults.</param>
+    public QuorumLocks(QuorumStore store, QuorumLockOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        (_store, _options, _queue, _search) = (store, options ?? new(), new(store), new(store));
+        _holder = ByteString.CopyFromUtf8(_options.Holder);
+    }
+
+    /// <inheritdoc cref="IStoreGateway.Term"/>
+    internal long Term => _store.Term;
+
+    internal TimeSpan TimeToLive => _options.TimeToLive;
+
+    /// <summary>Acquires a lock, waiting until it is free.</summary>
+    /// <param name="name">The name of the lock.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lock. Dispose it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
+    public async Task<QuorumLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
+        (await TryAcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
+
+    /// <summary>Tries to acquire a lock within the specified time.</summary>
+    /// <param name="name">The name of the lock.</param>
+    /// <param name="wait">How long to wait for the lock to become free. Requests to the cluster have a separate timeout.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lock, or null if it did not become free in time. Dispose the lock to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
+    public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
+            throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
+
+        // Timers are limited to 49 days, so treat a longer wait as infinite.
+        if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
+        var bytes = ByteString.CopyFromUtf8(name);
+        return bytes.Length <= MaxNameBytes
+            ? AcquireAsync(name, bytes, wait, cancellationToken)
+            : throw new ArgumentException(
+                $"A lock name can have at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...",
+                nameof(name));
+    }
+
+    /// <summary>
+    /// Finds the lease of a lock's holder. The lock is reported as free if the first key in the queue belongs to this process but is not
+    /// marked as held. Such a key is either still being acquired, or was left by a failed request and will be deleted.
+    /// </summary>
+    /// <returns>The lease; null if the lock is free.</returns>
+    /// <exception cref="QuorumException">The cluster did not respond.</exception>
+    internal async Task<Stores.LeaseStatus?> FindHolderAsync(string name, CancellationToken cancellationToken)
+    {
+        var (first, _, _) = await _search.FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken).AnyContext();
+        if (first is null) return null;
+        Task<LockSession>? session;
+        lock (_gate) session = _session;
+        if (session is { IsCompletedSuccessfully: true, Result: var current }
+            && current.Lease.Id == first.Lease && !current.IsHeld(first.Key))
+            return null;
+        return await _store.Leases.GetAsync(first.Lease, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Releases all locks.</summary>
+    /// <returns>A task that completes when the locks are released.</returns>
+    public async ValueTask DisposeAsync()
+    {
+        Task<LockSession>? last;
+        lock (_gate) (last, _session, _isDisposed) = (_session, null, true);
+        if (last is null) return;
+        await ((Task)last).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (last.IsCompletedSuccessfully) await (await last.AnyContext()).DisposeAsync().AnyContext();
+    }
+
+    /// <summary>Releases all locks, blocking the calling thread. Prefer <see cref="DisposeAsync"/>.</summary>
+    public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
+
+    private async Task<QuorumLock?> AcquireAsync(string name, ByteString bytes, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        var start = _options.Time.GetTimestamp();
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await AttemptAsync(name, bytes, wait, start, cancellationToken).AnyContext();
+            }
+            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts)
+            {
+                // The leader has changed. Retrying is safe, because the failed attempt's key has been or will be deleted.
+            }
+        }
+    }
+
+    private async Task<QuorumLock?> AttemptAsync(
+        string name, ByteString bytes, TimeSpan wait, long start, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var session = await GetSessionAsync().WaitAsync(cancellationToken).AnyContext();
+            var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
+            if (!session.TryAdd(key)) continue;
+            if (await JoinAsync(session, bytes, key, cancellationToken).AnyContext() is not { } joined) continue;
+            joined = await SkipOtherKeysAsync(session, joined, cancellationToken).AnyContext();
+            var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
+            var result = joined.IsFirst ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
+                ? await WaitAsync(session, joined, remaining, cancellationToken).AnyContext()
+                : WaitResult.TimedOut;
+            if (result == WaitResult.Acquired && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
+            await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).AnyContext();
+            if (result == WaitResult.TimedOut) return null;
+        }
+    }
+
+    /// <summary>Adds a candidate. Returns null if its lease no longer exists.</summary>
+    private async Task<JoinedCandidate?> JoinAsync(
+        LockSession session, ByteString name, ByteString key, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Message == EtcdErrors.NoSuchLease)
+        {
+            await session.Lease.DisposeAsync().AnyContext();
+            return null;
+        }
+        catch (QuorumException e) when (e.Error is not (QuorumError.OutcomeUnknown or QuorumError.Stopped))
+        {
+            session.Remove(key);
+            throw;
+        }
+        catch (QuorumException)
+        {
+            await session.DiscardAsync(key, isCreated: false).WaitAsync(cancellationToken).AnyContext();
+            throw;
+        }
+        catch
+        {
+            _ = session.DiscardAsync(key, isCreated: false);
+            throw;
+        }
+    }
+
+    private async Task<JoinedCandidate> SkipOtherKeysAsync(LockSession session, JoinedCandidate joined, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _search.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
+        }
+        catch
+        {
+            _ = session.DiscardAsync(joined.Candidate.Key, isCreated: true);
+            throw;
+        }
+    }
+
+    private async Task<WaitResult> WaitAsync(
+        LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var stop = new CancellationTokenSource(limit, _options.Time);
+        await using var cancelRegistration =
+            cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
+        await using var lostRegistration = session.Lease.CancelWhenLost(stop);
+        while (true)
+        {
+            try
+            {
+                return await _queue.WaitAsync(joined, stop.Token).AnyContext() is null ? WaitResult.Lost : WaitResult.Acquired;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                return session.Lease.IsValid ? WaitResult.TimedOut : WaitResult.Lost;
+            }
+            catch (QuorumException e)
+                when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded)
+            {
+                // The candidate keeps its position as long as the lease is alive, so retry.
+                joined = joined with { Position = null };
+                await Task.Delay(s_retryPause, _options.Time, stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch
+            {
+                _ = session.DiscardAsync(joined.Candidate.Key, isCreated: true);
+                cancellationToken.ThrowIfCancellationRequested();
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Returns the current session, or starts a new one if it was closed or its lease was lost.</summary>
+    private Task<LockSession> GetSessionAsync()
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            if (_session is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result.IsOpen: true }) return _session;
+            return _session = LockSession.StartAsync(_store, _options);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum;
+
+/// <summary>A node's point-in-time view of itself and its cluster.</summary>
+public sealed partial record NodeStatus
+{
+    /// <summary>The id of the cluster.</summary>
+    public required ulong ClusterId { get; init; }
+
+    /// <summary>This node.</summary>
+    public required MemberInfo Self { get; init; }
+
+    /// <summary>All members including this node, sorted by name.</summary>
+    public required IReadOnlyList<MemberInfo> Members { get; init; }
+
+    /// <summary>The current role of this node.</summary>
+    public Role Role { get; init; }
+
+    /// <summary>The latest term that this node has seen.</summary>
+    public long Term { get; init; }
+
+    /// <summary>The leader of that term, or <see cref="MemberId.None"/>.</summary>
+    public MemberId Leader { get; init; }
+
+    /// <summary>The index of the last entry in the log.</summary>
+    public long LastIndex { get; init; }
+
+    /// <summary>The highest index known to be committed.</summary>
+    public long CommitIndex { get; init; }
+
+    /// <summary>The highest index applied to the state machine.</summary>
+    public long AppliedIndex { get; init; }
+
+    /// <summary>The state machine's revision.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>The size of the log in bytes, on disk or in memory.</summary>
+    public long LogSizeBytes { get; init; }
+
+    /// <summary>The approximate memory usage of the key-value store in bytes, including old versions.</summary>
+    public long StateSizeBytes { get; init; }
+
+    /// <summary>The size in bytes at which the key-value store refuses puts.</summary>
+    public long StateQuotaBytes { get; init; }
+
+    /// <summary>Whether this node can vote and counts toward a quorum.</summary>
+    /// <remarks>A node with a new data directory cannot vote until the other members have accepted it.</remarks>
+    public bool CanVote { get; init; }
+
+    /// <summary>The cluster's feature level, as far as this node has applied the log.</summary>
+    /// <remarks>The level rises when all members run a release that supports a higher one. It never falls.</remarks>
+    public int FeatureLevel { get; init; }
+
+    internal MemberTrouble Trouble { get; init; }
+}

@@ -1,0 +1,113 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using Google.Protobuf;
+
+namespace ActorQuorum.Stores;
+
+/// <summary>A lease and its remaining time.</summary>
+/// <param name="Id">The id of the lease.</param>
+/// <param name="TimeToLive">How long the lease lasts after a keep-alive.</param>
+/// <param name="Remaining">The remaining time in whole seconds.</param>
+/// <param name="Keys">The keys that are deleted when the lease expires or is revoked, in ascending order.</param>
+public sealed record LeaseStatus(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<Bytes> Keys);
+
+/// <summary>Manages a cluster's leases. If a lease is not renewed within its time to live, it expires and its keys are deleted.</summary>
+/// <remarks>etcd clients see the same leases. You can use any node. A method that fails throws a <see cref="QuorumException"/>.</remarks>
+public sealed class QuorumLeases
+{
+    private readonly IStoreGateway _gateway;
+
+    /// <summary>Initializes a new instance that uses a node in this process.</summary>
+    /// <param name="node">The node.</param>
+    public QuorumLeases(IQuorumNode node)
+        : this(new NodeGateway(node))
+    {
+    }
+
+    internal QuorumLeases(IStoreGateway gateway) => _gateway = gateway;
+
+    /// <summary>The caller whose permissions are checked.</summary>
+    internal Caller Caller { get; init; } = Caller.Process;
+
+    /// <summary>Grants a lease.</summary>
+    /// <param name="timeToLive">
+    /// How long the lease lasts without a keep-alive. The value is rounded up to whole seconds, with a minimum of 2 seconds.
+    /// </param>
+    /// <param name="id">The id, or 0 to let the node choose one.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The lease may still be granted.</param>
+    /// <returns>The lease id. Measure the time to live from the start of this call, because the response can be delayed.</returns>
+    /// <exception cref="QuorumException">The id is in use, the time to live is too long, or the grant was not acknowledged.</exception>
+    public async Task<long> GrantAsync(TimeSpan timeToLive, long id = 0, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(timeToLive.Ticks, nameof(timeToLive));
+        if (id == 0) id = NewLeaseId();
+        var request = new LeaseGrantRequest { ID = id, TTL = (long)Math.Ceiling(timeToLive.TotalSeconds) };
+        QuorumStore.EnsureSuccess(await ProposeAsync(CommandKind.LeaseGrant, request, cancellationToken).AnyContext());
+        return id;
+    }
+
+    /// <summary>Revokes a lease and deletes its keys in a single revision.</summary>
+    /// <param name="id">The id of the lease.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The lease may still be revoked.</param>
+    /// <returns>Whether the lease existed.</returns>
+    /// <exception cref="QuorumException">The command was not acknowledged.</exception>
+    public async Task<bool> RevokeAsync(long id, CancellationToken cancellationToken = default) =>
+        Exists(await ProposeAsync(CommandKind.LeaseRevoke, new LeaseRevokeRequest { ID = id }, cancellationToken).AnyContext());
+
+    /// <summary>
+    /// Renews a lease. The leader confirms its leadership before it responds, so a successful call guarantees the full time to live.
+    /// </summary>
+    /// <param name="id">The id of the lease.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The lease may still be renewed.</param>
+    /// <returns>The time to live, measured from the start of this call. Null if the lease has expired or was revoked.</returns>
+    /// <exception cref="QuorumException">
+    /// The cluster did not respond. The lease may still exist, so retry until its time to live has elapsed.
+    /// </exception>
+    public async Task<TimeSpan?> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
+    {
+        var answer = await QueryAsync(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }, cancellationToken).AnyContext();
+        return Exists(answer) ? TimeSpan.FromSeconds(LeaseKeepAliveResponse.Parser.ParseFrom(answer.Payload.Span).TTL) : null;
+    }
+
+    /// <summary>Returns the remaining time and the keys of a lease.</summary>
+    /// <param name="id">The id of the lease.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The lease, or null if it does not exist.</returns>
+    /// <exception cref="QuorumException">The cluster did not respond.</exception>
+    public async Task<LeaseStatus?> GetAsync(long id, CancellationToken cancellationToken = default)
+    {
+        var request = new LeaseTimeToLiveRequest { ID = id };
+        var timeAnswer = await QueryAsync(CommandKind.LeaseTimeToLive, request, cancellationToken).AnyContext();
+        if (!Exists(timeAnswer)) return null;
+        request.Keys = true;
+        var keysAnswer = await QueryAsync(CommandKind.LeaseKeys, request, cancellationToken).AnyContext();
+        if (!Exists(keysAnswer)) return null;
+        var time = LeaseTimeToLiveResponse.Parser.ParseFrom(timeAnswer.Payload.Span);
+        var keys = LeaseTimeToLiveResponse.Parser.ParseFrom(keysAnswer.Payload.Span).Keys;
+        return new(id, TimeSpan.FromSeconds(time.GrantedTTL), TimeSpan.FromSeconds(time.TTL), [.. keys.Select(key => key.Memory)]);
+    }
+
+    /// <summary>Returns the ids of all leases.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The ids in ascending order.</returns>
+    /// <exception cref="QuorumException">The cluster did not respond.</exception>
+    public async Task<IReadOnlyList<long>> ListAsync(CancellationToken cancellationToken = default)
+    {
+        var answer = await QueryAsync(CommandKind.Leases, new LeaseLeasesRequest(), cancellationToken).AnyContext();
+        return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
+    }
+
+    /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
+    /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>
+    internal static long NewLeaseId() => (long)(Scheduler.NewId() >> 1) | (1L << 62);
+
+    private static bool Exists(CommandResult result) =>
+        result.Error != EtcdErrors.NoSuchLease && QuorumStore.EnsureSuccess(result).IsSuccess;
+
+    private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
+        _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);
+
+    private Task<CommandResult> QueryAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
+        _gateway.QueryAsync(Command.Encode(kind, request, Caller), Consistency.Linearizable, cancellationToken);
+}

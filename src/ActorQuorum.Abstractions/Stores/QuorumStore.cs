@@ -1,0 +1,199 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using Google.Protobuf;
+
+namespace ActorQuorum.Stores;
+
+/// <summary>The key-value store of a cluster.</summary>
+/// <remarks>
+/// etcd clients see the same keys. You can use the store of any node, because followers forward writes to the leader.
+/// A method that fails throws a <see cref="QuorumException"/>.
+/// </remarks>
+public sealed class QuorumStore
+{
+    private readonly IStoreGateway _gateway;
+
+    /// <summary>Initializes a new instance that uses a node in this process.</summary>
+    /// <param name="node">The node.</param>
+    public QuorumStore(IQuorumNode node)
+        : this(new NodeGateway(node))
+    {
+    }
+
+    internal QuorumStore(IStoreGateway gateway) => _gateway = gateway;
+
+    /// <summary>The caller whose permissions are checked.</summary>
+    internal Caller Caller { get; init; } = Caller.Process;
+
+    internal QuorumLeases Leases => new(_gateway) { Caller = Caller };
+
+    /// <inheritdoc cref="IStoreGateway.Term"/>
+    internal long Term => _gateway.Term;
+
+    /// <summary>Reads a key.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The key's entry, or null if the key does not exist.</returns>
+    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
+    public async Task<StoreEntry?> GetAsync(
+        Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
+    {
+        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
+        return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
+    }
+
+    /// <summary>Reads the first keys of a range, in ascending order.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="limit">The maximum number of keys to return.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The keys with their values, and the number of keys in the whole range.</returns>
+    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
+    public async Task<StorePage> RangeAsync(
+        StoreRange range,
+        int limit = 1000,
+        Consistency consistency = Consistency.Linearizable,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
+        var (response, revision) = await ReadAsync(request, consistency, cancellationToken).AnyContext();
+        return response.ToPage(revision);
+    }
+
+    /// <summary>Writes a key.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="QuorumException">
+    /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
+    /// </exception>
+    public Task<long> PutAsync(Bytes key, Bytes value, CancellationToken cancellationToken = default) =>
+        PutAsync(key, value, lease: 0, cancellationToken);
+
+    /// <summary>Writes a key that is deleted when the specified lease expires or is revoked.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="lease">The id of the lease, or 0 for none. It replaces the key's previous lease.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="QuorumException">The lease does not exist, or the write was not acknowledged.</exception>
+    public async Task<long> PutAsync(Bytes key, Bytes value, long lease, CancellationToken cancellationToken = default)
+    {
+        var request = new PutRequest { Key = key.ToByteString(), Value = value.ToByteString(), Lease = lease };
+        return (await WriteAsync(CommandKind.Put, request, cancellationToken).AnyContext()).Revision;
+    }
+
+    /// <summary>Deletes a key.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The delete may still take effect.</param>
+    /// <returns>Whether the key existed.</returns>
+    /// <exception cref="QuorumException">
+    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
+    /// </exception>
+    public async Task<bool> DeleteAsync(Bytes key, CancellationToken cancellationToken = default) =>
+        await DeleteAsync(StoreRange.Of(key), cancellationToken).AnyContext() > 0;
+
+    /// <summary>Deletes the keys of a range in one revision.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The delete may still take effect.</param>
+    /// <returns>The number of deleted keys.</returns>
+    /// <exception cref="QuorumException">
+    /// The delete was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
+    /// </exception>
+    public async Task<long> DeleteAsync(StoreRange range, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        var request = new DeleteRangeRequest { Key = Start(range), RangeEnd = End(range) };
+        var result = await WriteAsync(CommandKind.DeleteRange, request, cancellationToken).AnyContext();
+        return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
+    }
+
+    /// <summary>Writes a key if it has not changed since it was read.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="modRevision">The <see cref="StoreEntry.ModRevision"/> that was read, or 0 if the key did not exist.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
+    /// <returns>
+    /// Whether the key was written, and the store's revision. On success, the revision is also the key's new
+    /// <see cref="StoreEntry.ModRevision"/>.
+    /// </returns>
+    /// <exception cref="QuorumException">
+    /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
+    /// </exception>
+    public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default) =>
+        CommitAsync(new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value), cancellationToken);
+
+    /// <summary>Commits the writes of a transaction if all its conditions are true.</summary>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The writes may still take effect.</param>
+    /// <returns>Whether the writes were committed, and the store's revision.</returns>
+    /// <exception cref="QuorumException">
+    /// The transaction was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
+    /// </exception>
+    public async Task<StoreOutcome> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        var (response, revision) = await CommitAsync(transaction.Request, cancellationToken).AnyContext();
+        return new(response.Succeeded, revision);
+    }
+
+    internal async Task<(TxnResponse Response, long Revision)> CommitAsync(TxnRequest request, CancellationToken cancellationToken)
+    {
+        var result = await WriteAsync(CommandKind.Txn, request, cancellationToken).AnyContext();
+        return (TxnResponse.Parser.ParseFrom(result.Payload.Span), result.Revision);
+    }
+
+    internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        ReadAsync(request, Consistency.Linearizable, cancellationToken);
+
+    /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
+    /// <remarks>
+    /// All changes of one revision are returned together. The watch survives leader changes. A node reports a change only after
+    /// applying it, so changes are delayed while the node is disconnected from the cluster. A slow reader uses no extra memory, but its
+    /// watch fails if unread changes are compacted.
+    /// </remarks>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="fromRevision">
+    /// The first revision to return, or 0 for all changes after this call. Any future or uncompacted past revision is allowed. To
+    /// continue from a read without a gap, pass the read's revision + 1. To resume after an error, pass the last revision received + 1.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>The changes. The sequence never ends, except with an exception.</returns>
+    /// <exception cref="CompactedException">The next changes were compacted before they were read.</exception>
+    /// <exception cref="QuorumException">The node has stopped (<see cref="QuorumError.Stopped"/>). Continue on another node.</exception>
+    /// <exception cref="NotSupportedException">The store belongs to an <see cref="IQuorumNode"/> that does not support watches.</exception>
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreRange range, long fromRevision = 0, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        ArgumentOutOfRangeException.ThrowIfNegative(fromRevision);
+        return WatchAsync(range.Interval, fromRevision, cancellationToken);
+    }
+
+    internal IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        _gateway.WatchAsync(keys, fromRevision, cancellationToken);
+
+    private static ByteString Start(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.Start);
+
+    private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
+
+    /// <exception cref="QuorumException">The store refused the request.</exception>
+    internal static CommandResult EnsureSuccess(CommandResult result) => result.IsSuccess
+        ? result
+        : throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason");
+
+    private async Task<(RangeResponse Response, long Revision)> ReadAsync(
+        RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
+    {
+        var query = Command.Encode(CommandKind.Range, request, Caller);
+        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).AnyContext();
+        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
+    }
+
+    private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
+        EnsureSuccess(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).AnyContext());
+}

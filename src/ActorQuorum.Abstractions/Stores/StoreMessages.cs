@@ -1,0 +1,30 @@
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Stores;
+
+/// <summary>Converts between the types of the store's API and etcd's messages.</summary>
+internal static class StoreMessages
+{
+    /// <summary>Wraps the bytes without copying them. They must not change until the request has been encoded.</summary>
+    public static ByteString ToByteString(this Bytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
+
+    public static StoreEntry ToEntry(this KeyValue message) =>
+        new(message.Key.Memory, message.Value.Memory, message.CreateRevision, message.ModRevision, message.Version)
+        {
+            Lease = message.Lease,
+        };
+
+    public static KeyValue ToMessage(this StoreEntry entry) => new()
+    {
+        Key = entry.Key.ToByteString(),
+        Value = entry.Value.ToByteString(),
+        CreateRevision = entry.CreateRevision,
+        ModRevision = entry.ModRevision,
+        Version = entry.Version,
+        Lease = entry.Lease,
+    };
+
+    public static StorePage ToPage(this RangeResponse response, long revision) =>
+        new([.. response.Kvs.Select(ToEntry)], response.Count, revision);
+}

@@ -1,0 +1,106 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace ActorQuorum.Tls;
+
+/// <summary>Reads the TLS certificates of members and clients from files.</summary>
+internal static class CertificateFile
+{
+    private const int MaxFileBytes = 1 << 20;
+
+    /// <summary>The extended key usage for server authentication. A certificate that lists no usages is also valid for a server.</summary>
+    public static Oid ServerPurpose { get; } = new("1.3.6.1.5.5.7.3.1");
+
+    /// <summary>Whether an exception means that a file is missing or has no usable content.</summary>
+    public static bool IsUnreadable(Exception e) =>
+        e is IOException or UnauthorizedAccessException or CryptographicException
+            or ArgumentException; // The private key belongs to another certificate.
+
+    /// <summary>Reads a certificate with its private key. The file may also contain intermediate CA certificates.</summary>
+    /// <param name="path">A PEM or PKCS#12 file.</param>
+    /// <param name="keyPath">The PEM file of the private key; null or empty if the key is in <paramref name="path"/>.</param>
+    /// <param name="password">Decrypts the private key; null or empty if it is not encrypted.</param>
+    /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
+    public static SslStreamCertificateContext ReadWithPrivateKey(string path, string? keyPath, string? password)
+    {
+        var content = Read(path);
+        var chain = new X509Certificate2Collection();
+        X509Certificate2 leaf;
+        if (IsPem(content))
+        {
+            var text = Encoding.UTF8.GetString(content);
+            var key = string.IsNullOrEmpty(keyPath) ? text : Encoding.UTF8.GetString(Read(keyPath));
+            using var pem = string.IsNullOrEmpty(password)
+                ? X509Certificate2.CreateFromPem(text, key)
+                : X509Certificate2.CreateFromEncryptedPem(text, key, password);
+
+            // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
+            leaf = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
+            chain.ImportFromPem(text);
+            chain.RemoveAt(0);
+        }
+        else
+        {
+            chain = X509CertificateLoader.LoadPkcs12Collection(content, password);
+            leaf = chain.FirstOrDefault(certificate => certificate.HasPrivateKey)
+                ?? throw new CryptographicException("It has no private key.");
+            chain.Remove(leaf);
+        }
+
+        // Do not download missing intermediate certificates.
+        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
+    }
+
+    /// <summary>Reads the trusted CA certificates.</summary>
+    /// <param name="path">A PEM file with one or more certificates, or a DER file.</param>
+    /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
+    public static X509Certificate2Collection ReadAuthorities(string path)
+    {
+        var content = Read(path);
+        if (!IsPem(content)) return [X509CertificateLoader.LoadCertificate(content)];
+        var authorities = new X509Certificate2Collection();
+        authorities.ImportFromPem(Encoding.UTF8.GetString(content));
+        return authorities.Count > 0 ? authorities : throw new CryptographicException("It has no certificate.");
+    }
+
+    /// <summary>Creates a policy that trusts only these CAs, ignores the system trust store and never downloads certificates.</summary>
+    public static X509ChainPolicy CreatePolicy(X509Certificate2Collection authorities)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        policy.CustomTrustStore.AddRange(authorities);
+        return policy;
+    }
+
+    /// <summary>Explains why a chain is invalid.</summary>
+    /// <param name="certificate">The remote certificate.</param>
+    /// <param name="chain">The chain that failed validation.</param>
+    /// <param name="wrongPurpose">The message to return if the extended key usage is wrong.</param>
+    /// <param name="untrusted">The message to return for an unknown certificate authority or any other problem.</param>
+    public static string Explain(X509Certificate2 certificate, X509Chain? chain, string wrongPurpose, string untrusted)
+    {
+        var problems = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
+        return problems.HasFlag(X509ChainStatusFlags.NotTimeValid)
+                ? "its certificate has expired or is not valid yet "
+                    + $"(valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u})"
+            : problems == X509ChainStatusFlags.NotValidForUsage ? wrongPurpose
+            : untrusted;
+    }
+
+    private static bool IsPem(ReadOnlySpan<byte> content) => content.IndexOf("-----BEGIN "u8) >= 0;
+
+    private static byte[] Read(string path)
+    {
+        using var file = File.OpenRead(path);
+        if (file.Length > MaxFileBytes) throw new IOException($"{path} has {file.Length} bytes, which is too large for a certificate.");
+        var content = new byte[file.Length];
+        file.ReadExactly(content);
+        return content;
+    }
+}

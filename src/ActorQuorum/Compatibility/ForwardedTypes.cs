@@ -1,0 +1,29 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum;
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+
+// Programs that were compiled against an earlier release look for these types in this assembly.
+#pragma warning disable RS0016 // Their members are listed in ActorQuorum.Abstractions.
+[assembly: TypeForwardedTo(typeof(Bytes))]
+[assembly: TypeForwardedTo(typeof(CommandResult))]
+[assembly: TypeForwardedTo(typeof(CompactedException))]
+[assembly: TypeForwardedTo(typeof(Consistency))]
+[assembly: TypeForwardedTo(typeof(IQuorumNode))]
+[assembly: TypeForwardedTo(typeof(LeaseStatus))]
+[assembly: TypeForwardedTo(typeof(MemberInfo))]
+[assembly: TypeForwardedTo(typeof(NodeStatus))]
+[assembly: TypeForwardedTo(typeof(QuorumError))]
+[assembly: TypeForwardedTo(typeof(QuorumException))]
+[assembly: TypeForwardedTo(typeof(QuorumLeases))]
+[assembly: TypeForwardedTo(typeof(QuorumLock))]
+[assembly: TypeForwardedTo(typeof(QuorumLockOptions))]
+[assembly: TypeForwardedTo(typeof(QuorumLocks))]
+[assembly: TypeForwardedTo(typeof(QuorumStore))]
+[assembly: TypeForwardedTo(typeof(StoreChange))]
+[assembly: TypeForwardedTo(typeof(StoreChanges))]
+[assembly: TypeForwardedTo(typeof(StoreEntry))]
+[assembly: TypeForwardedTo(typeof(StoreOutcome))]
+[assembly: TypeForwardedTo(typeof(StorePage))]
+[assembly: TypeForwardedTo(typeof(StoreRange))]
+[assembly: TypeForwardedTo(typeof(StoreTransaction))]
