@@ -7,6 +7,7 @@ using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.Commands.Tools;
 using ActorQuorum.Cli.Commands.Users;
 using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;

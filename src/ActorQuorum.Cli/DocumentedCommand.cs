@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli;
 

@@ -1,5 +1,6 @@
-using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
+using ActorQuorum.Node;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Dashboard;

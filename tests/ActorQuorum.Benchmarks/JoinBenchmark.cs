@@ -5,7 +5,8 @@ using ActorQuorum.Cli.Bench;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Benchmarks;
 

@@ -3,7 +3,8 @@ using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Benchmarks;

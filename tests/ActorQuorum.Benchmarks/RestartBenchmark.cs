@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Capabilities;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

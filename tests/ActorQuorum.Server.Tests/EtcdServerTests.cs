@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

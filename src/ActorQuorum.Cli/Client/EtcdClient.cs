@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Debug.Wire;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 using Grpc.Core;
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Client;

@@ -1,5 +1,8 @@
 using System.CommandLine;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

@@ -1,5 +1,7 @@
 using System.CommandLine;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Keys;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Commands;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

@@ -1,8 +1,10 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 

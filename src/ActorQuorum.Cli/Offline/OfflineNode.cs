@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Transactions;
 

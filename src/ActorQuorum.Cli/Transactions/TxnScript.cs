@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Transactions;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;

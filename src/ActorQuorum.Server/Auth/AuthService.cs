@@ -1,10 +1,11 @@
 using System.Security.Cryptography;
 using ActorQuorum.Auth;
-using ActorQuorum.Auth.Etcd;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;

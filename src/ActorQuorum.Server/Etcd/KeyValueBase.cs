@@ -1,5 +1,6 @@
 using System.Buffers;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
+using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;

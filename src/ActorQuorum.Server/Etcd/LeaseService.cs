@@ -1,9 +1,10 @@
 using System.Threading.Channels;
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Stores;
 using Google.Protobuf;

@@ -1,10 +1,11 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -113,7 +114,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        if (status.Problem is { } problem)
+        if (status.GetProblem() is { } problem)
         {
             response.Errors.Add($"actorquorum: {problem}");
         }

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Remoting;
 
 namespace ActorQuorum.Server.Etcd;
 

@@ -1,6 +1,6 @@
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Server.Etcd;
 

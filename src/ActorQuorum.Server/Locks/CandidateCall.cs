@@ -1,5 +1,6 @@
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;

@@ -1,8 +1,10 @@
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Locks;
+using ActorQuorum.Commands;
+using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Stores;

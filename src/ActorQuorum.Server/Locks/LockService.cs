@@ -1,6 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 using Wire = ActorQuorum.Server.Etcd.Wire.V3Lock;

@@ -1,6 +1,8 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;

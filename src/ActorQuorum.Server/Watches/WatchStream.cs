@@ -1,10 +1,11 @@
 using System.Threading.Channels;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Server.Watches;
 

@@ -1,6 +1,8 @@
 using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Cluster;

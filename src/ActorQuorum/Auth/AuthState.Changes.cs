@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Auth.Stored;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Auth;

@@ -1,4 +1,5 @@
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Auth;
 

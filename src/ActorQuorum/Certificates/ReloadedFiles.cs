@@ -1,3 +1,6 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Tls;
+
 namespace ActorQuorum.Certificates;
 
 /// <summary>

@@ -1,6 +1,6 @@
 using System.Text;
-using ActorQuorum.Auth;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.Processors;

@@ -2,7 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;

@@ -1,4 +1,5 @@
 using ActorQuorum.Cli.Clusters;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Benchmarks.Harness;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;

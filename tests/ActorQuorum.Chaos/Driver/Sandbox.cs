@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Chaos.Driver;
 

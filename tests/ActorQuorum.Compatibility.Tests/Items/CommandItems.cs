@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Compatibility.Tests.Items;
 

@@ -1,4 +1,6 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd.Wire;
 using Google.Protobuf;
 using Grpc.Core;
@@ -27,7 +29,7 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
         await auth.RoleAddAsync(new() { Name = "a" });
         await auth.RoleGrantPermissionAsync(new()
         {
-            Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Auth.Etcd.Permission.Types.Type.Readwrite },
+            Name = "a", Perm = new() { Key = Key("a"), PermType = ActorQuorum.Etcd.Auth.Permission.Types.Type.Readwrite },
         });
         await auth.UserGrantRoleAsync(new() { User = "alice", Role = "a" });
         await auth.AuthEnableAsync(new());

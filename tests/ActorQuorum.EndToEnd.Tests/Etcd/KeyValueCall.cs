@@ -1,5 +1,6 @@
 using System.Text;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Requests;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,4 +1,5 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,4 +1,5 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,4 +1,5 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd.Wire;
 using Grpc.Core;
 using Grpc.Net.Client;

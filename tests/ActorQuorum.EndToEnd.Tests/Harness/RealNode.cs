@@ -1,7 +1,9 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Remoting;
 using Google.Protobuf;
 using Grpc.Core;
 

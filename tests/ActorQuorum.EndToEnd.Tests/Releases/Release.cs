@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Formats.Tar;
+using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
 

@@ -1,7 +1,8 @@
 using ActorQuorum.Cli;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Transactions;

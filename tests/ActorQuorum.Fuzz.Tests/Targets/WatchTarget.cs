@@ -1,8 +1,10 @@
 using System.IO.Pipelines;
+using ActorQuorum.Etcd;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Watches;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,12 +1,13 @@
 using System.Net;
-using ActorQuorum.Auth;
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Requests;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 using Grpc.Core;

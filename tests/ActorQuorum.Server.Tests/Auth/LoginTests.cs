@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Auth;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

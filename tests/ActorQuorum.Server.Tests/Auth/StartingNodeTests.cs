@@ -1,6 +1,9 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Listening;
+using ActorQuorum.Tests.Common;
 using ActorQuorum.Tests.PublicApi;
 using Google.Protobuf;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard;

@@ -1,5 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

@@ -1,4 +1,8 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Server.Gateway;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

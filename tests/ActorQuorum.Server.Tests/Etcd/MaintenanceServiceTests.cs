@@ -1,6 +1,7 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Runtime;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

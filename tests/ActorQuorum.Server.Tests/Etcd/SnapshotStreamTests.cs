@@ -2,8 +2,10 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Channels;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
+using ActorQuorum.Tests.Common;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Etcd;

@@ -1,5 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

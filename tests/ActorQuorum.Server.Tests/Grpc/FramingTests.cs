@@ -1,6 +1,7 @@
 using System.Net;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

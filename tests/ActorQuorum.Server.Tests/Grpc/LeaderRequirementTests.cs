@@ -1,5 +1,7 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

@@ -1,7 +1,7 @@
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Server.Tests.Http;
 

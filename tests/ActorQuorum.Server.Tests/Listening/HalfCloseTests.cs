@@ -1,4 +1,6 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Listening;

@@ -1,6 +1,8 @@
 using System.Text;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Http;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Listening;

@@ -1,5 +1,6 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Locks;

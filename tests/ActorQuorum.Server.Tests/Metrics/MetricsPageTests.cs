@@ -1,4 +1,5 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 

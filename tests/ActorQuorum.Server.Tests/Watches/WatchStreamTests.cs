@@ -2,13 +2,17 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Threading.Channels;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.Runtime;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Watches;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Duties;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Log;
 using ActorQuorum.Metrics;
 using ActorQuorum.NodeState;

@@ -1,4 +1,5 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.KeyValues;
 using ActorQuorum.Tests.StateMachines;
@@ -155,8 +156,10 @@ public sealed class AuthStateTests
         var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
         var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
 
-        (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked).ShouldBe((true, isLocked));
-        (started.IsReplaying(_rig.Store.Publish(2, 1)), started.GetState(_rig.Store.Publish(2, 1)) == AuthState.Locked).ShouldBe((false, false));
+        (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked)
+            .ShouldBe((true, isLocked));
+        (started.IsReplaying(_rig.Store.Publish(2, 1)), started.GetState(_rig.Store.Publish(2, 1)) == AuthState.Locked)
+            .ShouldBe((false, false));
     }
 
     [Fact]

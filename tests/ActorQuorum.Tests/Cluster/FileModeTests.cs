@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Tests.Hosting;
 

@@ -1,9 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Capabilities;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Requests;
+using ActorQuorum.Tests.Common;
 using ActorQuorum.Tests.PublicApi;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,8 +1,9 @@
-using ActorQuorum.KeyValues;
+using ActorQuorum.Commands;
 using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
+using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.Locks;
 

@@ -1,7 +1,9 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
 using ActorQuorum.Metrics;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,6 +1,8 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

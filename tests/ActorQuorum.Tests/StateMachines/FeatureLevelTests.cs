@@ -1,8 +1,10 @@
 using ActorQuorum.Auth.Stored;
+using ActorQuorum.Commands;
 using ActorQuorum.Features;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
 using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.StateMachines;
 

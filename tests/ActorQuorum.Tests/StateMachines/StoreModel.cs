@@ -1,6 +1,7 @@
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Requests;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.RangeRequest.Types;
+using static ActorQuorum.Etcd.RangeRequest.Types;
 
 namespace ActorQuorum.Tests.StateMachines;
 

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Watches;
 using static ActorQuorum.Tests.StateMachines.Transactions.Txns;

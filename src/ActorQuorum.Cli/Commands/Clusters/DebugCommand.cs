@@ -5,7 +5,9 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Debugging;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

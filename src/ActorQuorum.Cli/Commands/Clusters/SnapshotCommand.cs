@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;

@@ -5,8 +5,10 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Features;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Server.Gateway;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Locks;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using Google.Protobuf;

@@ -3,7 +3,9 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Cli.Transactions;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 

@@ -3,7 +3,8 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 

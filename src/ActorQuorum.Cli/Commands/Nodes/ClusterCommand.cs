@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Clusters;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

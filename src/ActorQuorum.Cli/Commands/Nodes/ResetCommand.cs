@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Offline;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;

@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Compatibility;
 using ActorQuorum.Roles;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Offline;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Files;

@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Nodes;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Roles;
 using ActorQuorum.Voting;

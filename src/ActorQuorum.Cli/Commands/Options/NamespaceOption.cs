@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Keys;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Options;
 

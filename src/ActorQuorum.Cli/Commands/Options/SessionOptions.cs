@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Locks;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Options;
 

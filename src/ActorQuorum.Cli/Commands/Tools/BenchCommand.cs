@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 

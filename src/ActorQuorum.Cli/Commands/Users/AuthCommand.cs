@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Users;
 

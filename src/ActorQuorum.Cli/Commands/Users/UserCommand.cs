@@ -3,7 +3,9 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Cli.Commands.Users;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Files;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -65,7 +65,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading || (HasRoom && !IsMemoryLow)) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
-        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !Command.NeedsSpace(request.Payload))
+        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return null;
         var reason = disk != DiskSpace.Enough
             ? "the leader's disk is nearly full; free some space, and writes will resume automatically"

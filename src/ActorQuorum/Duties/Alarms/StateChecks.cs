@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

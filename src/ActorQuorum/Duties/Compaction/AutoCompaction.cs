@@ -1,7 +1,8 @@
 using ActorQuorum.Auth;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
 using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Etcd;
 using ActorQuorum.Requests;
 
 namespace ActorQuorum.Duties.Compaction;

@@ -1,4 +1,5 @@
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.Requests;
 
 namespace ActorQuorum.KeyValues.Leases;

@@ -1,5 +1,8 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.History;
 using ActorQuorum.KeyValues.Index;
+using ActorQuorum.KeyValues.Leases;
 
 namespace ActorQuorum.KeyValues.Requests;
 

@@ -1,3 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>The fields of a DeleteRangeRequest. Byte fields are slices of the request.</summary>

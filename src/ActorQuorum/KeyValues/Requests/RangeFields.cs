@@ -1,3 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+
 namespace ActorQuorum.KeyValues.Requests;
 
 /// <summary>The sort order of a range. The values match etcd's.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using ActorQuorum.Auth;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.KeyValues.History;
 
 namespace ActorQuorum.KeyValues.Requests;

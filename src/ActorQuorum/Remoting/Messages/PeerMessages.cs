@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.KeyValues;

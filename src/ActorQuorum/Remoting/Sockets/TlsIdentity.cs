@@ -1,6 +1,8 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Certificates;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Tls;
 using Akka.Configuration;
 
 namespace ActorQuorum.Remoting.Sockets;

@@ -1,7 +1,8 @@
 using System.Text;
-using ActorQuorum.KeyValues.Etcd;
+using ActorQuorum.Etcd;
+using ActorQuorum.KeyValues.Leases;
 using Google.Protobuf;
-using static ActorQuorum.KeyValues.Etcd.Compare.Types;
+using static ActorQuorum.Etcd.Compare.Types;
 
 namespace ActorQuorum.Tests.StateMachines.Transactions;
 
