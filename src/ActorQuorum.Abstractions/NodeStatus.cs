@@ -53,4 +53,7 @@ public sealed partial record NodeStatus
     public int FeatureLevel { get; init; }
 
     internal MemberTrouble Trouble { get; init; }
+
+    /// <summary>The node that this status describes. A program's wrapper passes the status on, and so keeps the node's watches.</summary>
+    internal object? Origin { get; init; }
 }

@@ -1,5 +1,3 @@
-using ActorQuorum.Core.Raft;
-
 namespace ActorQuorum;
 
 /// <summary>The reason why a request failed.</summary>

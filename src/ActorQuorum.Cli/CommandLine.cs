@@ -6,8 +6,7 @@ using ActorQuorum.Cli.Commands.Data;
 using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.Commands.Tools;
 using ActorQuorum.Cli.Commands.Users;
-using ActorQuorum.Cli.Compatibility;
-using ActorQuorum.Commands;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;
@@ -71,7 +70,7 @@ internal static class CommandLine
             && (MisspelledOptions.Find(parsed)
                 ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? JoinErrors(parsed.Errors) : null)) is { } usageError)
         {
-            WriteError($"{usageError} Try: {Usage(parsed)}");
+            ErrorLine.Write($"{usageError} Try: {Usage(parsed)}");
             return ExitCode.Usage;
         }
 
@@ -86,20 +85,15 @@ internal static class CommandLine
         }
         catch (CommandFailedException e)
         {
-            WriteError(e.Message);
+            ErrorLine.Write(e.Message);
             return e.ExitCode;
         }
         catch (ConfigurationException e)
         {
-            WriteError(e.Message);
+            ErrorLine.Write(e.Message);
             return ExitCode.Usage;
         }
     }
-
-    public static void WriteError(string message) => Console.Error.WriteLine($"{ThisProgram.Name}: {OneLine(message)}");
-
-    private static string OneLine(string message) =>
-        string.Join(' ', message.Split(['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
 
     private static string JoinErrors(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
 

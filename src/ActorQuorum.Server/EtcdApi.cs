@@ -1,11 +1,11 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Configuration;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
-using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Metrics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -37,7 +37,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         var leader = new LeaderRequirement(node, time);
-        Budget = (node as IBudgetedNode)?.Memory ?? MemoryBudget.Create(limits);
+        Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
         _metrics = new(node, metrics, Budget);
         _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, time, log);
         RequestServices = _services.Provider;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

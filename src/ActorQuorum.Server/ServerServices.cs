@@ -1,8 +1,8 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Node;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Debug;
 using ActorQuorum.Server.Etcd;
@@ -11,7 +11,6 @@ using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
-using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Locks;
 using ActorQuorum.Server.Solo;
 using ActorQuorum.Server.Watches;
@@ -58,7 +57,7 @@ internal sealed class ServerServices : IDisposable
         Add(new ClusterService(node, access, isTls), Cluster.BindService);
         Add(new AuthService(node, access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         Add(new MaintenanceService(node, time), Maintenance.BindService);
-        if (node is IWatchedNode)
+        if (IServedNode.Of(node) is not null)
         {
             CandidateCall CreateCall(ServerCallContext context) => new(new(node) { Caller = access.GetCaller(context) });
             Add(new LockService(node, CreateCall), Etcd.Wire.V3Lock.Lock.BindService);

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Faults;
-using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.TestKit.Linearizability.Models;
 using ActorQuorum.TestKit.Programs;
@@ -173,6 +175,27 @@ public sealed class SimulationRun
     {
         Linearizability = LinearizabilityChecker.Check(new KeyValueModel(), _history, cancellationToken: cancellationToken);
         if (!Linearizability.IsLinearizable) throw new GuaranteeViolationException("Linearizability", Linearizability.ToString());
+    }
+
+    /// <summary>Executes the run and records part of it. A failure is stored in the recording instead of being thrown.</summary>
+    internal RunRecording Record(RecordingWindow window, CancellationToken cancellationToken)
+    {
+        var recorder = Cluster.Record(window, cancellationToken);
+        try
+        {
+            Execute(cancellationToken);
+            return recorder.End(violation: null);
+        }
+        catch (GuaranteeViolationException violation)
+        {
+            return recorder.End(violation);
+        }
+#pragma warning disable CA1031 // Any other exception is a failure of the run as well.
+        catch (Exception failure) when (failure is not OperationCanceledException)
+#pragma warning restore CA1031
+        {
+            return recorder.End(new(failure.GetType().Name, failure.Message));
+        }
     }
 
     /// <summary>Whether the level has risen, or cannot rise because a member is not running.</summary>

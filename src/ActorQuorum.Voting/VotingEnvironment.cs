@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Voting.Actors;
 using Akka.Actor;

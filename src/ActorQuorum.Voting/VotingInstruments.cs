@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
-using ActorQuorum.Metrics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
 

@@ -1,9 +1,10 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.Files;
-using ActorQuorum.Hosting;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Roles;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using Akka.Configuration;
 
 namespace ActorQuorum.Voting;

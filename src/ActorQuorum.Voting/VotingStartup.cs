@@ -7,8 +7,9 @@ using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Files;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Voting.Discovery;
 using ActorQuorum.Voting.Epochs;
@@ -125,7 +126,7 @@ internal static class VotingStartup
     }
 
     private static bool IsReachable(string host) =>
-        PeerContact.IsHost(host) && !(IPAddress.TryParse(host, out var address) && ReachableAddress.IsUnspecified(address));
+        HostAndPort.IsHost(host) && !(IPAddress.TryParse(host, out var address) && ReachableAddress.IsUnspecified(address));
 
     private static IPAddress GetHost(VotingNodeOptions options, IPAddress listeningOn) => ReachableAddress.IsUnspecified(listeningOn)
         ? ReachableAddress.FindLocalAddress(GetBroadcastEndPoint(options).Address)

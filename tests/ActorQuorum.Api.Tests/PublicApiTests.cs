@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Reflection;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Api.Tests;
 

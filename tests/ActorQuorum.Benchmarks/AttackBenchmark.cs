@@ -5,9 +5,6 @@ using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests;
 using Google.Protobuf;
 

@@ -2,9 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Bench;
 using ActorQuorum.Commands;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -6,7 +6,6 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Benchmarks;
 

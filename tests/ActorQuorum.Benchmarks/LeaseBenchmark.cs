@@ -4,7 +4,6 @@ using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Benchmarks;

@@ -1,11 +1,9 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -63,7 +61,7 @@ internal static class RestartBenchmark
         {
             await node.QueryAsync(
                 Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") }), Consistency.Linearizable);
-            (await ((ISnapshotNode)node).ExportAsync(default)).Dispose();
+            (await ((IServedNode)node).ExportAsync(default)).Dispose();
         }
 
         var next = -1;

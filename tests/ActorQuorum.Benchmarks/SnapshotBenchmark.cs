@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using ActorQuorum.Benchmarks.Harness;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Commands;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -66,7 +64,7 @@ internal static class SnapshotBenchmark
             GC.Collect();
             using var probe = new Probe();
             var startedAt = Stopwatch.GetTimestamp();
-            using (var export = await ((ISnapshotNode)leader).ExportAsync(default))
+            using (var export = await ((IServedNode)leader).ExportAsync(default))
             {
                 var elapsed = Stopwatch.GetElapsedTime(startedAt);
                 var (delay, growthBytes) = probe.Take();

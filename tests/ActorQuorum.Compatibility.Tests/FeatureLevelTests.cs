@@ -1,8 +1,8 @@
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth.Stored;
 using Google.Protobuf;
 
 namespace ActorQuorum.Compatibility.Tests;

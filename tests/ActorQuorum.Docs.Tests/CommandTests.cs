@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using ActorQuorum.Cli;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Docs.Tests;
 

@@ -3,11 +3,11 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.KeyValues.Snapshots;
-using ActorQuorum.Log;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 using ActorQuorum.Voting.Epochs;
 
 namespace ActorQuorum.Formats.Tests;

@@ -1,5 +1,5 @@
-using ActorQuorum.Files;
 using ActorQuorum.Formats.Tests.Harness;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Voting;
 using ActorQuorum.Voting.Epochs;
 

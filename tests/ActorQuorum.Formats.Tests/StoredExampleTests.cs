@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Files;
 using ActorQuorum.Formats.Generator.Answers;
 using ActorQuorum.Formats.Generator.Scenarios;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
 using ActorQuorum.Voting;
 using ActorQuorum.Voting.Epochs;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Runtime;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Watches;
 using Grpc.Core;

@@ -8,7 +8,7 @@ public class ControlTests
     [Theory]
     [InlineData("src/ActorQuorum.Core/Raft/RaftCore.cs")]
     [InlineData("src/ActorQuorum.Abstractions/Locks/QuorumLocks.cs")]
-    [InlineData("src/ActorQuorum/Log/LogRecovery.cs")]
+    [InlineData("src/ActorQuorum/Durability/Log/LogRecovery.cs")]
     public void The_unmodified_sources_pass(string file)
     {
         var cluster = new MutatedCluster(new("none", new Edit(file, "namespace ActorQuorum.", "namespace ActorQuorum.")));

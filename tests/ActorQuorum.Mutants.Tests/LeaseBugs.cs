@@ -7,8 +7,8 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/Duties/Leases/LeaseKeeper.cs";
     private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
-    private const string Clock = "src/ActorQuorum/KeyValues/Leases/LeaseClock.cs";
-    private const string Store = "src/ActorQuorum/KeyValues/KeyValueStore.Leases.cs";
+    private const string Clock = "src/ActorQuorum/StateMachine/Leases/LeaseClock.cs";
+    private const string Store = "src/ActorQuorum/StateMachine/KeyValueStore.Leases.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.KeyValues.Leases;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Mutants.Tests;

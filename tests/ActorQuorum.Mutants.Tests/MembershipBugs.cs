@@ -69,7 +69,7 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("leader elected during joint consensus does not finish the change",
             new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term) {")),
         Bug("snapshot's configuration ignored",
-            new Edit("src/ActorQuorum.Core/Raft/Members/MembershipHistory.cs",
+            new Edit("src/ActorQuorum.Core/Raft/Log/MembershipHistory.cs",
                 "metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership",
                 "_configurations[0].Membership"))
             with { Snapshots = true, Faults = ["Crash", "Partition"] },

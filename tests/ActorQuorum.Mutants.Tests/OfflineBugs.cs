@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs in <c>solo</c> and <c>reset</c>.</summary>
 public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Solo = "src/ActorQuorum.Core/Raft/Members/ClusterOfOne.cs";
+    private const string Solo = "src/ActorQuorum.Core/Raft/Log/ClusterOfOne.cs";
     private const string Store = "src/ActorQuorum/DataDirectories/OfflineNodeStore.cs";
     private const string Gate = "src/ActorQuorum/Remoting/PeerGate.cs";
     private const string Reset = "src/ActorQuorum/DataDirectories/DataDirectoryReset.cs";

@@ -16,7 +16,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
     [
         // Needs a seed with small segments, frequent snapshots and many clients.
         new("truncation into a deleted segment rejected",
-            new Edit("src/ActorQuorum/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
+            new Edit("src/ActorQuorum/Durability/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
         {
             Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
         },

@@ -41,11 +41,11 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("older copy not noticed", "NoMessageStorm", ["OldCopy"],
             new Edit(Core + "RaftCore.Trouble.cs", "_hasLostEntries |= CanVote && !hasEntry && !IsIgnoredByLeader;", "")),
         Bug("new directory depends on the wall clock", "Liveness", ["WallClock", "Wipe"],
-            new Edit("src/ActorQuorum/Runtime/Incarnations.cs", "Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1)", "now + 1")),
+            new Edit("src/ActorQuorum/DataDirectories/Incarnations.cs", "Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1)", "now + 1")),
         Bug("restore takes revisions back", "NumbersNeverGoBack", ["Restore"],
-            new Edit("src/ActorQuorum/KeyValues/KeyValueStore.Gaps.cs", "skip.ApplyTo(_revision)", "_revision + 2")),
+            new Edit("src/ActorQuorum/StateMachine/KeyValueStore.Gaps.cs", "skip.ApplyTo(_revision)", "_revision + 2")),
         Bug("second reader opens a snapshot for writing", "NoUnexpectedStop", ["Restore"],
-            new Edit("src/ActorQuorum/Snapshots/SnapshotFiles.cs", "Files.OpenRead(snapshot.Path)", "Files.Open(snapshot.Path, false)")),
+            new Edit("src/ActorQuorum/Durability/Snapshots/SnapshotFiles.cs", "Files.OpenRead(snapshot.Path)", "Files.Open(snapshot.Path, false)")),
     ];
 
     private static ImmutableArray<Mutant> Bugs => [.. All.Select(each => each.Bug)];

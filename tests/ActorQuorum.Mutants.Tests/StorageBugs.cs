@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Log;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Mutants.Tests;
@@ -7,10 +6,10 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Actor = "src/ActorQuorum/Actors/Storage/LogWriter.cs";
-    private const string Record = "src/ActorQuorum/Log/Record.cs";
-    private const string Recovery = "src/ActorQuorum/Log/LogRecovery.cs";
-    private const string Segment = "src/ActorQuorum/Log/SegmentFile.cs";
-    private const string Log = "src/ActorQuorum/Log/WriteAheadLog.Segments.cs";
+    private const string Record = "src/ActorQuorum/Durability/Log/Record.cs";
+    private const string Recovery = "src/ActorQuorum/Durability/Log/LogRecovery.cs";
+    private const string Segment = "src/ActorQuorum/Durability/Log/SegmentFile.cs";
+    private const string Log = "src/ActorQuorum/Durability/Log/WriteAheadLog.Segments.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -30,9 +29,9 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
             Nodes = 3, Faults = ["DamageLog", "Partition"],
         },
         new("state recovered without its vote",
-            new Edit("src/ActorQuorum/Log/GroupReplay.cs", "Tail.Apply(state) :", "Tail.Apply(state with { Vote = MemberId.None }) :")),
+            new Edit("src/ActorQuorum/Durability/Log/GroupReplay.cs", "Tail.Apply(state) :", "Tail.Apply(state with { Vote = MemberId.None }) :")),
         new("truncation lost during recovery",
-            new Edit("src/ActorQuorum/Log/GroupReplay.cs",
+            new Edit("src/ActorQuorum/Durability/Log/GroupReplay.cs",
                 "CollectionsMarshal.SetCount(_entries, (int)(from - 1 - Tail.Base.Index));",
                 "")),
         new("new segment started before the previous segment is flushed",

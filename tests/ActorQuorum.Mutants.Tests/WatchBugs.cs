@@ -5,10 +5,10 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Store = "src/ActorQuorum/KeyValues/KeyValueStore.cs";
-    private const string Restore = "src/ActorQuorum/KeyValues/Snapshots/KeyValueRestore.cs";
-    private const string Hub = "src/ActorQuorum/KeyValues/Watches/WatchHub.cs";
-    private const string Watch = "src/ActorQuorum/KeyValues/Watches/Watch.cs";
+    private const string Store = "src/ActorQuorum/StateMachine/KeyValueStore.cs";
+    private const string Restore = "src/ActorQuorum/StateMachine/KeyValueRestore.cs";
+    private const string Hub = "src/ActorQuorum/StateMachine/Watches/WatchHub.cs";
+    private const string Watch = "src/ActorQuorum/StateMachine/Watches/Watch.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

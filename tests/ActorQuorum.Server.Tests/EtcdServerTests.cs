@@ -3,8 +3,6 @@ using System.Net.Sockets;
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,19 +1,19 @@
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Auth;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;
-using ActorQuorum.Remoting;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Requests;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Etcd;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Tests;
 
 /// <summary>A node without a cluster. It applies commands directly to a store. A test can make it fail or keep callers waiting.</summary>
-internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IAuthNode, ITransferNode, IWatchedNode
+internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 {
     private readonly Lock _gate = new();
     private readonly KeyValueStore _store = new();
@@ -69,6 +69,12 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
 
     public WatchHub Watches => _store.Watches;
 
+    public MemoryBudget? Memory => null;
+
+    public string DataDirectory => "";
+
+    public bool UsesPeerTls => false;
+
     public Task Completion => Task.CompletedTask;
 
     public NodeStatus Status
@@ -106,6 +112,16 @@ internal sealed class FakeNode : IQuorumNode, IMembershipNode, ISnapshotNode, IA
         return AnswerAsync(
             () => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
     }
+
+    public Task<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        ProposeAsync(command, cancellationToken);
+
+    public Task<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        => QueryAsync(query, consistency, cancellationToken);
+
+    public virtual Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)
     {

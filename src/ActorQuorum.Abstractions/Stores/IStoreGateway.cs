@@ -32,6 +32,7 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
         node.QueryAsync(query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        (node as IWatchSource ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches"))
+        (node as IWatchSource ?? node.Status.Origin as IWatchSource
+            ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches"))
             .WatchAsync(keys, fromRevision, cancellationToken);
 }

@@ -1,5 +1,3 @@
-using ActorQuorum.Core.Raft.Log;
-
 namespace ActorQuorum.Stores;
 
 /// <summary>The changes of one revision in a watched range.</summary>

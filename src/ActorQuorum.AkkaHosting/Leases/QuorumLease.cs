@@ -43,7 +43,7 @@ public sealed class QuorumLease : Lease
     {
         ArgumentNullException.ThrowIfNull(settings);
         _system = system;
-        _lockName = GetLockName(settings.LeaseName);
+        _lockName = ResolverSettings.GetLockName(settings.LeaseName);
         if (settings.LeaseName == ResolverSettings.FindLeaseName(system))
             _decision = new(ClusterMembership.For(system), settings.TimeoutSettings.OperationTimeout);
     }
@@ -91,10 +91,6 @@ public sealed class QuorumLease : Lease
 
     /// <inheritdoc/>
     public override bool CheckLease() => (_decision?.CheckRecorded() ?? true) && _heldLock is { IsHeld: true };
-
-    /// <summary>Escapes slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".</summary>
-    internal static string GetLockName(string leaseName) =>
-        leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 
     private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task gateEntered, CancellationToken release)
     {

@@ -32,7 +32,7 @@ internal sealed class ClusterMembership : IExtension
         // The key must not start with "LOCK/", because earlier releases would count it as the lock's holder.
         if (ResolverSettings.FindLeaseName(system) is { } leaseName)
         {
-            var key = $"{QuorumLease.GetLockName(leaseName)}-removed";
+            var key = $"{ResolverSettings.GetLockName(leaseName)}-removed";
             _record = new(
                 () => new(QuorumSetup.GetStore(system), key, GetId(Cluster.SelfUniqueAddress)) { OnDenied = () => LogDenial(key) },
                 LazyThreadSafetyMode.PublicationOnly);

@@ -1,4 +1,4 @@
-using ActorQuorum.Auth;
+using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Membership;

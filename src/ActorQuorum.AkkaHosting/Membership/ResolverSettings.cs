@@ -7,7 +7,11 @@ internal static class ResolverSettings
 {
     private const string Section = "akka.cluster.split-brain-resolver";
 
-    /// <summary>Returns the name of the resolver's lease, or null if the resolver does not use a <see cref="QuorumLease"/>.</summary>
+    /// <summary>Escapes slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".</summary>
+    public static string GetLockName(string leaseName) =>
+        leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+
+    /// <summary>Returns the name of the resolver's lease, or null if the resolver does not use a quorum lease.</summary>
     public static string? FindLeaseName(ActorSystem system)
     {
         var config = system.Settings.Config;
@@ -15,7 +19,7 @@ internal static class ResolverSettings
             || !string.Equals(config.GetString($"{Section}.active-strategy"), "lease-majority", StringComparison.OrdinalIgnoreCase)
             || config.GetString($"{Section}.lease-majority.lease-implementation") is not { Length: > 0 } path
             || config.GetString($"{path}.lease-class") is not { Length: > 0 } leaseClass
-            || Type.GetType(leaseClass) != typeof(QuorumLease))
+            || Type.GetType(leaseClass)?.FullName != "ActorQuorum.AkkaHosting.QuorumLease")
             return null;
         return config.GetString($"{Section}.lease-majority.lease-name")?.Trim() is { Length: > 0 } name ? name : $"{system.Name}-akka-sbr";
     }

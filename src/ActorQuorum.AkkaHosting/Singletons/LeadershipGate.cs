@@ -1,4 +1,5 @@
 using ActorQuorum.AkkaHosting.Gates;
+using ActorQuorum.AkkaHosting.Nodes;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.AkkaHosting.Singletons;

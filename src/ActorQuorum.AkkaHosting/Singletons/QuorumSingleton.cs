@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Gates;
 using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.AkkaHosting.Nodes;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Akka.Actor;

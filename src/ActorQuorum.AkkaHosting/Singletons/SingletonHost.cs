@@ -1,4 +1,5 @@
 using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.AkkaHosting.Nodes;
 using ActorQuorum.Scheduling;
 using Akka;
 using Akka.Actor;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using Spectre.Console;
 

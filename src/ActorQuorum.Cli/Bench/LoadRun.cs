@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Bench;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
 using Google.Protobuf;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using ActorQuorum.Certificates;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Certificates;

@@ -1,5 +1,5 @@
 using System.CommandLine.Parsing;
-using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Client;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Debug.Wire;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 using Grpc.Core;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using Spectre.Console;
 

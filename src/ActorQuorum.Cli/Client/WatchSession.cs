@@ -1,6 +1,6 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Client;

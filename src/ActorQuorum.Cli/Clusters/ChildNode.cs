@@ -1,11 +1,14 @@
 using System.Diagnostics;
-using ActorQuorum.Cli.Commands.Nodes;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Clusters;
 
 /// <summary>One node of a local cluster, in its own process. The child process exits when this process does.</summary>
 internal sealed class ChildNode
 {
+    /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
+    public const string FollowInput = "--follow-stdin";
+
     private readonly string _name;
     private readonly ClusterFiles _files;
     private readonly bool _debug;
@@ -93,7 +96,7 @@ internal sealed class ChildNode
     private ProcessStartInfo StartInfo()
     {
         var start = ThisProgram.StartInfo(
-            ["run", "-c", _files.GetConfigPath(_name), RunCommand.FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
+            ["run", "-c", _files.GetConfigPath(_name), FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;

@@ -1,6 +1,7 @@
 using System.IO.Pipes;
 using System.Security.Cryptography;
 using System.Text;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Clusters;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Cli.Certificates;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli.Clusters;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Clusters;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using ActorQuorum.Configuration.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Cli.Compatibility;

@@ -1,6 +1,5 @@
 using System.Globalization;
-using ActorQuorum.Cli.Compatibility;
-using ActorQuorum.Cli.Output;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Cli.Debugging;

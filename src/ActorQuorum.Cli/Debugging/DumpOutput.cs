@@ -1,4 +1,5 @@
 using System.Text.Json;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Server.Debug.Wire;
 using Spectre.Console;

@@ -1,4 +1,5 @@
 using System.CommandLine.Parsing;
+using ActorQuorum.Cli.Invocation;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

@@ -1,8 +1,6 @@
 using System.CommandLine;
-using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

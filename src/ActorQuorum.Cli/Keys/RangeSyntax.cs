@@ -1,6 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Keys;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Commands;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using ActorQuorum.ChildProcesses;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 
@@ -36,7 +37,7 @@ internal static partial class Descendants
     public static async Task KillAsync(ProcessTree tree)
     {
         if (await tree.KillAsync() is [_, ..] left)
-            CommandLine.WriteError($"cannot kill these processes of the command: {string.Join(", ", left)}. They run without the lock.");
+            ErrorLine.Write($"cannot kill these processes of the command: {string.Join(", ", left)}. They run without the lock.");
     }
 
     /// <returns>The id of a child that has exited; 0 if all children are running; -1 if there are no children.</returns>

@@ -1,7 +1,8 @@
 using System.Diagnostics;
-using ActorQuorum.ChildProcesses;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Locks;
+using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 

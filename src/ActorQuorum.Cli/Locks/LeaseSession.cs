@@ -1,10 +1,9 @@
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Locks;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -94,7 +93,7 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
         {
             using var etcd = connect(s_readTimeout);
             var reason = await WaitReason.FindAsync(etcd.Store(), keys, name, lease.Id, waitEnded);
-            if (!waitEnded.IsCancellationRequested && reason is not null) CommandLine.WriteError($"waiting for {subject}{reason}");
+            if (!waitEnded.IsCancellationRequested && reason is not null) ErrorLine.Write($"waiting for {subject}{reason}");
         }
         catch (Exception e) when (e is CommandFailedException or QuorumException or OperationCanceledException)
         {

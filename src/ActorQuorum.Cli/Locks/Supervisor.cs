@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using ActorQuorum.ChildProcesses;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 
@@ -36,7 +37,7 @@ internal static partial class Supervisor
         }
         catch (CommandFailedException e)
         {
-            CommandLine.WriteError(e.Message);
+            ErrorLine.Write(e.Message);
             return e.ExitCode;
         }
     }
@@ -56,7 +57,7 @@ internal static partial class Supervisor
         if (!isTerminated && (!Descendants.Exist || (isFinished && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
             return command.ExitCode;
 
-        if (isFinished) CommandLine.WriteError("ending the command's background processes; start them with setsid or nohup to keep them");
+        if (isFinished) ErrorLine.Write("ending the command's background processes; start them with setsid or nohup to keep them");
 
         // After a loss, another holder may be running already.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);

@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Locks;

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using Serilog.Sinks.File;
 
 namespace ActorQuorum.Cli.Logging;

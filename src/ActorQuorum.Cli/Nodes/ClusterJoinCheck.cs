@@ -1,11 +1,11 @@
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.Files;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Cli.Nodes;

@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Configuration;
 using ActorQuorum.Roles;

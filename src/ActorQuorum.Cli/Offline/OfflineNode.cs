@@ -1,9 +1,8 @@
 using System.CommandLine;
-using ActorQuorum.Commands;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Offline;
 

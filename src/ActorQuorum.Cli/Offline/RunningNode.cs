@@ -1,9 +1,10 @@
 using System.Globalization;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Solo.Wire;
 

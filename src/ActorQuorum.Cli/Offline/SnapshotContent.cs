@@ -1,6 +1,6 @@
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues.Snapshots;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Cli.Offline;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Offline;
 

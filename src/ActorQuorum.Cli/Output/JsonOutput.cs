@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Output;
 

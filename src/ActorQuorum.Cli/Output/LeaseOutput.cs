@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using Google.Protobuf;
 using Spectre.Console;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
 using Google.Protobuf;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Voting;
 

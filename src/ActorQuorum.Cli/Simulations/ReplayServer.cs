@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Net;
-using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Server.Dashboard;
-using ActorQuorum.TestKit.Recording;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster.Recording;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -120,7 +121,7 @@ internal sealed class ReplayServer : IAsyncDisposable
                 () =>
                 {
                     var json = new MemoryStream();
-                    RunRecording.Record(new(settings.CreateOptions(seed)), window, timeout.Token).WriteTo(json);
+                    new SimulationRun(settings.CreateOptions(seed)).Record(window, timeout.Token).WriteTo(json);
                     return json.GetBuffer().AsMemory(0, (int)json.Length);
                 },
                 timeout.Token);

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
 
 namespace ActorQuorum.Cli.Simulations;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Simulations;
 

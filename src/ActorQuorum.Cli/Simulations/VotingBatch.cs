@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Cli.Simulations;

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Transactions;

@@ -1,5 +1,5 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Transactions;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Client.Calls;

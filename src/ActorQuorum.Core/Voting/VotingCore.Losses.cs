@@ -1,5 +1,3 @@
-using ActorQuorum.Core.Voting.Members;
-
 namespace ActorQuorum.Core.Voting;
 
 /// <content>

@@ -1,14 +1,15 @@
 using System.Security.Cryptography;
-using ActorQuorum.Auth;
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Http;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
 using Google.Protobuf;
 using Grpc.Core;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Auth;
 
@@ -182,7 +183,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     /// <summary>Reads the users and roles linearizably.</summary>
     private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsync(ServerCallContext context)
     {
-        var result = await node.QueryAsync(ClusterService.Probe, Consistency.Linearizable, context.CancellationToken);
+        var result = await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         return (access.State, node.HeaderAt(result.Revision));
     }
 

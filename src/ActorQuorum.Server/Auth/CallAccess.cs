@@ -1,13 +1,13 @@
 using System.Collections.Frozen;
 using System.Net;
-using ActorQuorum.Auth;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Listening;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Http;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Requests;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -35,7 +35,7 @@ internal sealed class CallAccess(
         ["/etcdserverpb.Cluster"] = Rule.MemberChange,
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
 
-    private readonly IAuthNode? _node = node as IAuthNode;
+    private readonly IServedNode? _node = IServedNode.Of(node);
     private readonly UnknownUserLog _unknownUsers = new(log ?? NullLogger.Instance, time);
 
     private enum Rule
@@ -125,7 +125,7 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The caller is not root, or there are no users and the call comes from another machine.</exception>
     public async Task CheckMemberChangeAsync(ServerCallContext context)
     {
-        await node.QueryAsync(ClusterService.Probe, Consistency.Linearizable, context.CancellationToken);
+        await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         CheckAdministration(State, context);
     }
 

@@ -1,6 +1,6 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Auth;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;

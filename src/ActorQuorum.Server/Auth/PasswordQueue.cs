@@ -1,4 +1,4 @@
-using ActorQuorum.Runtime;
+using ActorQuorum.Node.Instances;
 
 namespace ActorQuorum.Server.Auth;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Auth;
+using ActorQuorum.Node;
 
 namespace ActorQuorum.Server.Auth;
 
@@ -14,14 +14,14 @@ internal sealed class StartupGate : IDisposable
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMilliseconds(50);
 
     private readonly IQuorumNode _node;
-    private readonly IAuthNode? _auth;
+    private readonly IServedNode? _auth;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ITimer? _timer;
 
     public StartupGate(IQuorumNode node, TimeProvider time)
     {
-        (_node, _auth, _time) = (node, node as IAuthNode, time);
+        (_node, _auth, _time) = (node, IServedNode.Of(node), time);
         if (HasStarted()) return;
         _timer = time.CreateTimer(_ => CheckLater(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         CheckLater();

@@ -1,4 +1,4 @@
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Auth;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
-using ActorQuorum.Auth;
+using ActorQuorum.StateMachine.Auth;
 
 namespace ActorQuorum.Server.Auth;
 

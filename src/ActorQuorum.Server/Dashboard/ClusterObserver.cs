@@ -1,7 +1,5 @@
-using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.Features;
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;

@@ -1,4 +1,3 @@
-using ActorQuorum.Log;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;
 

@@ -1,7 +1,8 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
+using ActorQuorum.NodeState;
 using ActorQuorum.Server.Dashboard.Wire;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Server.Dashboard;
 

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Capabilities;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
 /// <summary>Produces one overview per second, shared by all readers. It is idle while there are no readers.</summary>
-internal sealed class OverviewFeed(IQuorumNode node, ISurveyNode surveys, TimeProvider time)
+internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 

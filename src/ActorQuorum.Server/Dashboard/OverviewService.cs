@@ -1,7 +1,7 @@
-using ActorQuorum.Capabilities;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Dashboard;
@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Dashboard;
 /// <summary>Streams live cluster overviews to the web page. It is not part of etcd's API.</summary>
 internal sealed class OverviewService(IQuorumNode node, CallAccess access, TimeProvider time) : Overview.OverviewBase
 {
-    private readonly OverviewFeed? _feed = node is ISurveyNode surveys ? new(node, surveys, time) : null;
+    private readonly OverviewFeed? _feed = IServedNode.Of(node) is { } surveys ? new(node, surveys, time) : null;
 
     public override async Task Watch(
         OverviewRequest request, IServerStreamWriter<ClusterOverview> responseStream, ServerCallContext context)

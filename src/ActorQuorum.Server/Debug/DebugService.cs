@@ -1,6 +1,7 @@
-using ActorQuorum.Capabilities;
+using ActorQuorum.Node;
+using ActorQuorum.NodeState;
 using ActorQuorum.Server.Debug.Wire;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Debug;
@@ -9,7 +10,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
 {
     public override async Task<DumpResponse> Dump(DumpRequest request, ServerCallContext context)
     {
-        if (node is not IInspectableNode inspectable)
+        if (IServedNode.Of(node) is not { } inspectable)
         {
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no debug information").ToException();
         }

@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Etcd;
 

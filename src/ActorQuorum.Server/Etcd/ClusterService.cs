@@ -1,10 +1,10 @@
-using ActorQuorum.Capabilities;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
-using ActorQuorum.Server.Gateway;
-using Google.Protobuf;
+using ActorQuorum.Server.Http;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -15,23 +15,17 @@ namespace ActorQuorum.Server.Etcd;
 /// </summary>
 internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? isTls = false) : Cluster.ClusterBase
 {
-    /// <summary>
-    /// A minimal query that counts one key. Run linearizably, it acts as a read barrier that brings this node up to date.
-    /// </summary>
-    public static ReadOnlyMemory<byte> Probe { get; } =
-        Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
-
     // As in etcd, membership responses have no revision.
     private ResponseHeader Header => node.HeaderAt(revision: 0);
 
-    private bool IsPeerTls => node is IPeerTlsNode { UsesPeerTls: true };
+    private bool IsPeerTls => IServedNode.Of(node) is { UsesPeerTls: true };
 
     /// <summary>Requires no authentication, because clients list the members before they log in.</summary>
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
     {
         if (request.Linearizable)
         {
-            await node.QueryAsync(Probe, Consistency.Linearizable, context.CancellationToken);
+            await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         }
 
         var status = node.Status;

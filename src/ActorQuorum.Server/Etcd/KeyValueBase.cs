@@ -1,13 +1,13 @@
 using System.Buffers;
 using ActorQuorum.Commands;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Calls;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
 /// A response from the store: a header, followed by the already encoded payload. The marshaller writes only the first
-/// <c>WrittenBytes</c> of the payload. The rest is sent as a <see cref="Grpc.LongAnswer"/>.
+/// <c>WrittenBytes</c> of the payload. The rest is sent as a <see cref="LongAnswer"/>.
 /// </summary>
 internal sealed record StoreAnswer(AnswerHeader Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
 

@@ -1,10 +1,10 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Commands;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Grpc;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Requests;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -12,7 +12,7 @@ namespace ActorQuorum.Server.Etcd;
 /// <summary>etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log.</summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
 {
-    private readonly IBatchedNode? _batched = node as IBatchedNode;
+    private readonly IServedNode? _batched = node as IServedNode;
 
     public override Task<StoreAnswer> Range(byte[] request, ServerCallContext context)
     {

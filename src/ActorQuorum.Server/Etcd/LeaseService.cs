@@ -1,11 +1,11 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Grpc;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;

@@ -1,11 +1,10 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Commands;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
-using ActorQuorum.Server.Gateway;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -59,7 +58,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
     {
         var status = node.Status;
         var successor = new MemberId(request.TargetID);
-        if (status.Leader != status.Self.Id || node is not ITransferNode transfer)
+        if (status.Leader != status.Self.Id || IServedNode.Of(node) is not { } transfer)
         {
             throw ErrorTable.NotLeader.ToException();
         }
@@ -81,7 +80,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
     public override async Task Snapshot(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
-        if (node is not ISnapshotNode source)
+        if (IServedNode.Of(node) is not { } source)
         {
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot export snapshots").ToException();
         }
@@ -105,7 +104,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             RaftAppliedIndex = (ulong)status.AppliedIndex,
             IsLearner = status.Members.Any(member => member.Id == status.Self.Id && member.IsLearner),
             ProductVersion = ProductVersion.Text,
-            DataDirectory = (node as IStoredNode)?.DataDirectory ?? "",
+            DataDirectory = IServedNode.Of(node)?.DataDirectory ?? "",
             FeatureLevel = (uint)status.FeatureLevel,
             SupportedFeatureLevel = FeatureLevel.Current,
         };

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Etcd;
-using ActorQuorum.Remoting;
 
 namespace ActorQuorum.Server.Etcd;
 

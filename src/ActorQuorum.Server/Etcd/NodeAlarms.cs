@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Server.Etcd;
 

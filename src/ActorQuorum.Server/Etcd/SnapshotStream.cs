@@ -1,7 +1,6 @@
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Errors;
 using Google.Protobuf;
 using Grpc.Core;
 

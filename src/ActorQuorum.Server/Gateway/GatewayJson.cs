@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Errors;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;

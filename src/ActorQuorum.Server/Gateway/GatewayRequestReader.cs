@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text.Json;
-using ActorQuorum.Runtime;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Grpc;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Google.Protobuf;

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Grpc.Core;

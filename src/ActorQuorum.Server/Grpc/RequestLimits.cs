@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using ActorQuorum.Runtime;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
 

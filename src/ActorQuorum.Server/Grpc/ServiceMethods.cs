@@ -1,4 +1,3 @@
-using ActorQuorum.Server.Etcd;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Microsoft.AspNetCore.Routing;

@@ -1,9 +1,9 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.Metrics;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Metrics;
 using Microsoft.AspNetCore.Http;
 
@@ -70,7 +70,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         if (!alarms.Any(alarm => alarm.Alarm == AlarmType.Corrupt)) return alarms;
         try
         {
-            var read = await node.QueryAsync(ClusterService.Probe, Consistency.Serializable, cancellationToken);
+            var read = await node.QueryAsync(ReadProbe.Query, Consistency.Serializable, cancellationToken);
             return read.IsSuccess
                 ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value)
                 : alarms;
@@ -94,7 +94,7 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
         timeout.CancelAfter(s_healthTimeout);
         try
         {
-            await node.QueryAsync(ClusterService.Probe, consistency, timeout.Token);
+            await node.QueryAsync(ReadProbe.Query, consistency, timeout.Token);
             return null;
         }
         catch (QuorumException error)

@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
-using ActorQuorum.Remoting;
-using ActorQuorum.Runtime;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

@@ -1,9 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Certificates;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;

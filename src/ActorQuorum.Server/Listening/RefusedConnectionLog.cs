@@ -1,4 +1,5 @@
 using System.Net;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,5 @@
 using ActorQuorum.Locks;
-using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;

@@ -1,12 +1,11 @@
 using ActorQuorum.Commands;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;

@@ -1,7 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using Grpc.Core;
 using Wire = ActorQuorum.Server.Etcd.Wire.V3Lock;

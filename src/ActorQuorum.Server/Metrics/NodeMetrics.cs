@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Metrics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Server.Metrics;
 

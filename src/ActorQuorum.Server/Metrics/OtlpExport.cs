@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Metrics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node.Instances;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;

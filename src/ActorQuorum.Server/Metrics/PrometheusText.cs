@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Server.Metrics;
 

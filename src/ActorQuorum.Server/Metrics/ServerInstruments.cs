@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using ActorQuorum.Metrics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Node.Instances;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Metrics;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Metrics;

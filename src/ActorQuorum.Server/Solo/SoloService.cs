@@ -1,4 +1,4 @@
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Solo.Wire;
 using Grpc.Core;
 

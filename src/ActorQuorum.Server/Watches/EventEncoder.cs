@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.Server.Watches;
 

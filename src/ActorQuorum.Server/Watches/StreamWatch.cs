@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Etcd;
 using Grpc.Core;
 

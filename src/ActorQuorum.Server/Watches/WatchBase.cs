@@ -1,8 +1,6 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.KeyValues.Watches;
-using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;

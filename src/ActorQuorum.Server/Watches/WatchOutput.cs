@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using ActorQuorum.Runtime;
-using ActorQuorum.Server.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
 

@@ -1,10 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
@@ -17,7 +16,7 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
     public override async Task Watch(
         IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context)
     {
-        if (node is not IWatchedNode watched)
+        if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var http = context.GetHttpContext();
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys), time);

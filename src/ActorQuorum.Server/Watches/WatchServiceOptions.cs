@@ -1,4 +1,4 @@
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Watches;
 

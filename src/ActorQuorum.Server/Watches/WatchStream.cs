@@ -1,11 +1,11 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
 

@@ -1,4 +1,3 @@
-using ActorQuorum.TestKit.Network;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Index;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,5 +1,5 @@
-using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.TestKit.Invariants.Members;
+using ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,5 +1,5 @@
-using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.TestKit.Cluster;
 

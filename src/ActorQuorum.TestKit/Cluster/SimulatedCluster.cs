@@ -1,11 +1,12 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
-using ActorQuorum.KeyValues;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Cluster.Invariants;
+using ActorQuorum.TestKit.Cluster.Invariants.Members;
+using ActorQuorum.TestKit.Cluster.Network;
+using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Invariants;
-using ActorQuorum.TestKit.Invariants.Members;
-using ActorQuorum.TestKit.Network;
 using ActorQuorum.TestKit.Processes;
-using ActorQuorum.TestKit.Recording;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Runtime;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster;

@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.KeyValues;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,18 +1,17 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Watches;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Requests;
-using ActorQuorum.Runtime;
-using ActorQuorum.Snapshots;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.TestKit.Cluster.Invariants;
+using ActorQuorum.TestKit.Cluster.Network;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.TestKit.Invariants;
-using ActorQuorum.TestKit.Network;
 using ActorQuorum.TestKit.Processes;
 using Microsoft.Extensions.Logging;
 

@@ -2,9 +2,9 @@ using System.Collections.Frozen;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Features;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.TestKit.Cluster;
 

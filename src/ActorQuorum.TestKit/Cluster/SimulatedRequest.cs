@@ -1,7 +1,7 @@
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
-using ActorQuorum.Runtime;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,8 +1,7 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.StateMachine;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Cluster;

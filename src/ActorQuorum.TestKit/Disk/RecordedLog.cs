@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
 
 namespace ActorQuorum.TestKit.Disk;
 

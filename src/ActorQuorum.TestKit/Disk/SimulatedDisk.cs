@@ -1,4 +1,4 @@
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.TestKit.Disk;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Core;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;

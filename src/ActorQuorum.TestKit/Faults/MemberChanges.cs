@@ -1,6 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;

@@ -1,6 +1,4 @@
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 

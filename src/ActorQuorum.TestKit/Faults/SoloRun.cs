@@ -1,4 +1,5 @@
 using ActorQuorum.Core;
+using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Linearizability;

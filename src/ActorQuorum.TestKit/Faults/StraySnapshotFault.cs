@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.TestKit.Cluster;

@@ -1,4 +1,4 @@
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.TestKit.Processes;
 

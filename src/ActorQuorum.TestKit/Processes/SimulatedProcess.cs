@@ -1,7 +1,6 @@
 using System.Runtime.Loader;
 using ActorQuorum.Actors;
-using ActorQuorum.Hosting;
-using ActorQuorum.TestKit.Actors;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;

@@ -31,7 +31,7 @@ internal static class LockOperator
     {
         var (found, _) = await store.RangeAsync(Candidate.First(ByteString.CopyFromUtf8(lockName)), default);
         if (found.Kvs is not [var first]) return;
-        var locks = programs.Cluster.Invariants.Locks;
+        var locks = programs.Locks;
         var revokes = programs.Random.Below(2) == 0;
         programs.Cluster.TraceFault($"{(revokes ? "revoke the lease of" : "delete")} {first.Key.ToStringUtf8()}");
         if (revokes) locks.AllowRevoke(first.Lease);

@@ -1,6 +1,5 @@
 using ActorQuorum.Locks;
-using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Invariants.Clients;
+using ActorQuorum.TestKit.Clients;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -16,7 +15,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxWorkStep = TimeSpan.FromMilliseconds(300);
 
-    private readonly LocksAreExclusive _invariant = programs.Cluster.Invariants.Locks;
+    private readonly LocksAreExclusive _invariant = programs.Locks;
     private readonly List<SimulatedProgram> _running = [];
     private bool _isStopping;
 

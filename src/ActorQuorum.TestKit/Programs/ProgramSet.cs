@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 using ActorQuorum.TestKit.Faults;
-using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor.Setup;
 
@@ -21,6 +21,8 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         [FaultKind.Crash, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
 
     public SimulatedCluster Cluster => cluster;
+
+    public LocksAreExclusive Locks { get; } = new(cluster.Simulation, cluster.Coverage);
 
     /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
     public SplitMix64 Random { get; } = new(options.Seed ^ 0x10C4_5000);

@@ -2,7 +2,6 @@ using System.Globalization;
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.Voting.Actors;

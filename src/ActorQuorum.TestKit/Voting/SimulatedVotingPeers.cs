@@ -1,7 +1,7 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.TestKit.Voting;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Processes;
-using ActorQuorum.Voting;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
 using Akka.Actor;

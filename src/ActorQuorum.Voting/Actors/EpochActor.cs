@@ -1,6 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Voting.Epochs;
 using Akka.Actor;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Files;
 using ActorQuorum.Voting.Discovery;
 using Akka.Actor;
 

@@ -2,6 +2,7 @@ using ActorQuorum.Actors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;

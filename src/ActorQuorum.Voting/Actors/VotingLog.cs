@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using Microsoft.Extensions.Logging;
 using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 

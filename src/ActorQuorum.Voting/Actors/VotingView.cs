@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Threading.Channels;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
 using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 using CoreRole = ActorQuorum.Core.Voting.VotingRole;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Wire;
 using Google.Protobuf;

@@ -1,6 +1,6 @@
 using System.Net;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Voting.Discovery;

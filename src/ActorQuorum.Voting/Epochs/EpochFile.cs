@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Voting.Epochs;
 

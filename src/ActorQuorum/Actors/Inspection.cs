@@ -1,8 +1,5 @@
-using ActorQuorum.Actors.Storage;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
-using ActorQuorum.Remoting;
 using ActorQuorum.Requests;
 using Akka.Actor;
 

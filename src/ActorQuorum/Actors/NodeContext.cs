@@ -1,4 +1,4 @@
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.NodeState;
 using ActorQuorum.Requests;
 

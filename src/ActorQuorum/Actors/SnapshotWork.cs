@@ -1,9 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Remoting;
-using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Requests;
-using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Actors;
 

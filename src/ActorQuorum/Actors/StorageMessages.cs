@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Snapshots;
 
 namespace ActorQuorum.Actors;
 

@@ -1,5 +1,3 @@
-using ActorQuorum.Runtime;
-
 namespace ActorQuorum.Configuration;
 
 /// <summary>The information that a node needs to join an existing cluster to which it has already been added.</summary>

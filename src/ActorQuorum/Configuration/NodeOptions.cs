@@ -1,4 +1,3 @@
-using ActorQuorum.Local;
 using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;

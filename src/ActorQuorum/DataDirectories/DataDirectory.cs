@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 

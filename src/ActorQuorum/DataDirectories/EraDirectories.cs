@@ -1,6 +1,6 @@
 using System.Globalization;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.History;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.DataDirectories;
 

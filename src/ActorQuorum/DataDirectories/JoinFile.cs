@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 

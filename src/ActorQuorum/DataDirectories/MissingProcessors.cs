@@ -1,7 +1,6 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues.Snapshots;
-using ActorQuorum.Log;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Files;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 

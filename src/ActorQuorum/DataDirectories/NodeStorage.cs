@@ -1,11 +1,9 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Log;
-using ActorQuorum.Runtime;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,14 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Features;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Runtime;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.DataDirectories;
 

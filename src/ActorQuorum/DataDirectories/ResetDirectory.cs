@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.KeyValues;
 using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Duties;
 

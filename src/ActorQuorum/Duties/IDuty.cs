@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Requests;
 
 namespace ActorQuorum.Duties;

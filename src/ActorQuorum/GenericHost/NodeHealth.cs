@@ -1,3 +1,4 @@
+using ActorQuorum.NodeState;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;

@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node;

@@ -2,13 +2,12 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Log;
-using ActorQuorum.Metrics;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
-using ActorQuorum.Runtime;
-using ActorQuorum.Snapshots;
+using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.NodeState;

@@ -1,10 +1,8 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Features;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Roles;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.NodeState;
 
@@ -55,6 +53,8 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         set => _diskSpace = value;
     }
 
+    public object? Origin { get; set; }
+
     public long LogSizeBytes { get; set; }
 
     public NodeStatus Status
@@ -80,6 +80,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
                 StateQuotaBytes = state.QuotaBytes,
                 CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
                 Trouble = core.Trouble,
+                Origin = Origin,
                 FeatureLevel = state.View.Level,
             };
         }

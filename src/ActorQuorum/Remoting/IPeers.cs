@@ -1,6 +1,6 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Remoting;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;
@@ -133,7 +134,7 @@ internal static class PeerGate
         var error = self.IsVoting
             ? PeerContact.Validate(new VotingMember(header.From, contact.Name, contact.Host, contact.Port, contact.BirthMs))
             : null;
-        if (error is null && !(PeerContact.IsHost(contact.Host) && contact.Port is > 0 and <= ushort.MaxValue))
+        if (error is null && !(HostAndPort.IsHost(contact.Host) && contact.Port is > 0 and <= ushort.MaxValue))
         {
             error = "its address is invalid";
         }

@@ -1,4 +1,4 @@
-using ActorQuorum.Features;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;

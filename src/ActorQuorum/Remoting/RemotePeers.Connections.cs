@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 using Akka.Remote;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.Requests;
 

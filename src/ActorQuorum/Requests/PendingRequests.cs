@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Metrics;
 using ActorQuorum.NodeState;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.Requests;
 

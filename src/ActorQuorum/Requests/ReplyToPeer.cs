@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Requests;
 

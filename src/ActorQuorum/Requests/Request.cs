@@ -1,5 +1,5 @@
-using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Requests;
 

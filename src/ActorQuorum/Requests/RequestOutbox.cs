@@ -1,8 +1,7 @@
 using System.Text;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Requests;
 

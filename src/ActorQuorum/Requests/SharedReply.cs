@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.KeyValues;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Requests;
 

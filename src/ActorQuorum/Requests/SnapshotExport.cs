@@ -1,6 +1,5 @@
-using ActorQuorum.Core.Raft;
-using ActorQuorum.Files;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Requests;
 

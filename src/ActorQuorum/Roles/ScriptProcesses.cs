@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using ActorQuorum.ChildProcesses;
+using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Roles;
 

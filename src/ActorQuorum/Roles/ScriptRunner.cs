@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using ActorQuorum.ChildProcesses;
+using ActorQuorum.Platform.ChildProcesses;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Roles;

@@ -1,19 +1,15 @@
 using ActorQuorum.Commands;
-using ActorQuorum.KeyValues.Watches;
-using ActorQuorum.Node;
 
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that runs a callback right after each of the first queries for a lease's remaining time.</summary>
-internal sealed class InterruptedNode(QuorumNode node, int interruptions, Func<Task> interrupt) : IQuorumNode, IWatchedNode
+internal sealed class InterruptedNode(QuorumNode node, int interruptions, Func<Task> interrupt) : IQuorumNode
 {
     private int _queries;
 
     public NodeStatus Status => node.Status;
 
     public Task Completion => node.Completion;
-
-    WatchHub IWatchedNode.Watches => ((IWatchedNode)node).Watches;
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         node.ProposeAsync(command, cancellationToken);

@@ -1,10 +1,7 @@
-using ActorQuorum.KeyValues.Watches;
-using ActorQuorum.Node;
-
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that randomly drops a request before applying it, or drops the response afterwards.</summary>
-internal sealed class LossyNode(QuorumNode node, int seed) : IQuorumNode, IWatchedNode
+internal sealed class LossyNode(QuorumNode node, int seed) : IQuorumNode
 {
     private readonly Random _random = new(seed);
     private readonly Lock _gate = new();
@@ -12,8 +9,6 @@ internal sealed class LossyNode(QuorumNode node, int seed) : IQuorumNode, IWatch
     public NodeStatus Status => node.Status;
 
     public Task Completion => node.Completion;
-
-    WatchHub IWatchedNode.Watches => ((IWatchedNode)node).Watches;
 
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {

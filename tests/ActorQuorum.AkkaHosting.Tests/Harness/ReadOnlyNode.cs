@@ -1,17 +1,12 @@
-using ActorQuorum.KeyValues.Watches;
-using ActorQuorum.Node;
-
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that answers reads. It fails every write with the given error, or never answers it if the error is null.</summary>
 internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error, string message = "the write failed")
-    : IQuorumNode, IWatchedNode
+    : IQuorumNode
 {
     public NodeStatus Status => node.Status;
 
     public Task Completion => node.Completion;
-
-    WatchHub IWatchedNode.Watches => ((IWatchedNode)node).Watches;
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => error is null
         ? new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken)

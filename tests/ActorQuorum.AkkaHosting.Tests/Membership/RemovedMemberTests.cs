@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.AkkaHosting.Tests.Harness;
-using ActorQuorum.Capabilities;
+using ActorQuorum.Node;
 using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Tests.Membership;
@@ -51,7 +51,7 @@ public sealed class RemovedMemberTests
             () => runs.Running is [var address] && address != Clerk.GetAddress(removed.System), "a survivor runs the singleton");
 
         var term = leader.Status.Term;
-        await ((ITransferNode)await quorum.LeaderAsync()).HandOverAsync(leader.Status.Self.Id, Eventually.Deadline);
+        await ((IServedNode)await quorum.LeaderAsync()).HandOverAsync(leader.Status.Self.Id, Eventually.Deadline);
 
         await Eventually.ShouldBeAsync(() => starts.Any(start => start.Token > term), "the singleton starts again");
         starts.ShouldNotContain(start => start.Token > term && start.System == removed.System);

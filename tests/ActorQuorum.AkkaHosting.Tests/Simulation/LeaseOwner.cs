@@ -1,4 +1,3 @@
-using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
 using Akka.Coordination;
@@ -12,7 +11,7 @@ internal sealed class LeaseOwner(ProgramSet programs, SimulatedProgram program, 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxWorkTime = TimeSpan.FromSeconds(3);
 
-    private readonly LocksAreExclusive _invariant = programs.Cluster.Invariants.Locks;
+    private readonly LocksAreExclusive _invariant = programs.Locks;
     private Holder? _holder;
     private IActorRef? _worker;
     private bool _isLost;

@@ -1,5 +1,5 @@
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
 using Akka.Configuration;
@@ -30,7 +30,7 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
 
     public void Finish(double withinSeconds)
     {
-        var invariant = programs.Cluster.Invariants.Locks;
+        var invariant = programs.Locks;
         var counts = invariant.GetCounts(Name);
         var taken = counts.Taken;
         programs.Cluster.RunUntil(() => counts.Taken > taken, "the lease has a new holder", withinSeconds);

@@ -1,6 +1,6 @@
 using System.Globalization;
 using ActorQuorum.TestKit;
-using ActorQuorum.TestKit.Invariants.Clients;
+using ActorQuorum.TestKit.Programs;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;
@@ -20,7 +20,7 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
         var (lease, singleton) = (new HolderCounts(), new HolderCounts());
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
-            var locks = Run(seed).Cluster.Invariants.Locks;
+            var locks = Run(seed).Programs.Locks;
             lease.Add(locks.GetCounts(LeaseWorkload.Name));
             singleton.Add(locks.GetCounts(SingletonWorkload.Name));
         }

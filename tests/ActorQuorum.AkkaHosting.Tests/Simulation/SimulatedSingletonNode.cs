@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.AkkaHosting.Singletons;
-using ActorQuorum.Capabilities;
-using ActorQuorum.Runtime;
+using ActorQuorum.AkkaHosting.Nodes;
+using ActorQuorum.Node;
+using ActorQuorum.Node.Instances;
+using ActorQuorum.NodeState;
+using ActorQuorum.Roles;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

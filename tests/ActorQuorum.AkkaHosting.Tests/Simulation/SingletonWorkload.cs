@@ -1,7 +1,6 @@
 using ActorQuorum.AkkaHosting.Singletons;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
@@ -22,7 +21,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
     private static readonly TimeSpan s_maxShutdownTime = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedCluster _cluster = programs.Cluster;
-    private readonly LocksAreExclusive _invariant = programs.Cluster.Invariants.Locks;
+    private readonly LocksAreExclusive _invariant = programs.Locks;
     private readonly Dictionary<int, SimulatedProgram> _programs = [];
     private bool _isFinished;
 

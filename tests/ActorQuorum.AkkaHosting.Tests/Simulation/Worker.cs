@@ -1,4 +1,4 @@
-using ActorQuorum.TestKit.Invariants.Clients;
+using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;

@@ -1,5 +1,4 @@
 using ActorQuorum.Cli.Clusters;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Benchmarks.Harness;
 

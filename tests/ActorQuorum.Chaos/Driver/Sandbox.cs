@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Chaos.Driver;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Compatibility.Tests.Items;
 

@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.EndToEnd.Tests.BadInput;
 

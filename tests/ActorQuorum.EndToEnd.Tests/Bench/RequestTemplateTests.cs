@@ -1,5 +1,5 @@
-using ActorQuorum.Cli;
 using ActorQuorum.Cli.Bench;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
 

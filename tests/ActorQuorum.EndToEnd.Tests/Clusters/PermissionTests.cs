@@ -1,6 +1,4 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd.Wire;
 using Google.Protobuf;
 using Grpc.Core;

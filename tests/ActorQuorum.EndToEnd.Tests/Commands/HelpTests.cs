@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Transactions;
 using ActorQuorum.EndToEnd.Tests.Harness;
 

@@ -1,6 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
 using Google.Protobuf;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 using static ActorQuorum.Etcd.Compare.Types;

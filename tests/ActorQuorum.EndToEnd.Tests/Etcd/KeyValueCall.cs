@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.Etcd;
-using ActorQuorum.Requests;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
 using static ActorQuorum.EndToEnd.Tests.Etcd.KeyValueCall;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Etcd;

@@ -1,6 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.Compare.Types;
 using static ActorQuorum.Etcd.RangeRequest.Types;

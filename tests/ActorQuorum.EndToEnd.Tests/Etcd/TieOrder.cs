@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.RangeRequest.Types;
 

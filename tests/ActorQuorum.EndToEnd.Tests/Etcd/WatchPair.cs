@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Watches;
 using ActorQuorum.Server.Etcd.Wire;
 using Grpc.Core;
 using Grpc.Net.Client;

@@ -1,9 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Remoting;
 using Google.Protobuf;
 using Grpc.Core;
 

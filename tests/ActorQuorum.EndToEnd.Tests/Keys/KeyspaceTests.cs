@@ -1,4 +1,4 @@
-using ActorQuorum.Cli;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using FsCheck;
 using FsCheck.Fluent;

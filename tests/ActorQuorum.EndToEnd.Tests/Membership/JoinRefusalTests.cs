@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Features;
+using ActorQuorum.Platform;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging.Abstractions;
 

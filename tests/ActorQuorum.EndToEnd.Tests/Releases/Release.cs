@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Formats.Tar;
-using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
 

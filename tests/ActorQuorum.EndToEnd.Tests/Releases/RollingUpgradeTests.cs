@@ -3,8 +3,8 @@ using System.Text.Json;
 using ActorQuorum.Client;
 using ActorQuorum.EndToEnd.Tests.Clusters;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Features;
 using ActorQuorum.Locks;
+using ActorQuorum.Platform;
 using ActorQuorum.Stores;
 using Xunit.Abstractions;
 

@@ -1,7 +1,6 @@
-using ActorQuorum.Cli;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Cli;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 

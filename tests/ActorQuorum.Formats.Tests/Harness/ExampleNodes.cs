@@ -1,5 +1,5 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Generator.Answers;
-using ActorQuorum.Local;
 using ActorQuorum.Server;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -9,7 +9,7 @@ namespace ActorQuorum.Formats.Tests.Harness;
 /// <summary>Runs today's nodes on an example. Peers are connected in memory, so the stored addresses are only names.</summary>
 internal sealed class ExampleNodes(Example example) : IAsyncDisposable
 {
-    private readonly Config _network = InMemoryTransport.Settings($"example{Guid.NewGuid():n}");
+    private readonly Config _network = LocalNodes.NetworkSettings($"example{Guid.NewGuid():n}");
     private readonly Dictionary<string, (QuorumNode Node, EtcdServer Server, Gateway Gateway)> _running = [];
 
     public Gateway this[string name] => _running[name].Gateway;

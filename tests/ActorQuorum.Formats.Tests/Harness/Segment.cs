@@ -1,5 +1,5 @@
-using ActorQuorum.Log;
-using Record = ActorQuorum.Log.Record;
+using ActorQuorum.Durability.Log;
+using Record = ActorQuorum.Durability.Log.Record;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 

@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Files;
-using ActorQuorum.Log;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 

@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using ActorQuorum.Auth;
 using ActorQuorum.Etcd;
 using ActorQuorum.Fuzz.Tests.Running;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Listening;
+using ActorQuorum.StateMachine.Auth;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;

@@ -2,14 +2,14 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.Files;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Fuzz.Tests.Running;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Log;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using Record = ActorQuorum.Log.Record;
+using Record = ActorQuorum.Durability.Log.Record;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 

@@ -1,17 +1,16 @@
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.Files;
 using ActorQuorum.Fuzz.Tests.Running;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.Processors;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 

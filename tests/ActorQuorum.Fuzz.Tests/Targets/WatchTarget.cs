@@ -1,10 +1,8 @@
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
 using ActorQuorum.Fuzz.Tests.Running;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Watches;
-using ActorQuorum.Tests.Common;
+using ActorQuorum.StateMachine;
 using Google.Protobuf;
 using Grpc.Core;
 

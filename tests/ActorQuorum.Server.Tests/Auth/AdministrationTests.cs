@@ -1,18 +1,18 @@
 using System.Net;
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
+using ActorQuorum.StateMachine.Auth.Stored;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Tests.Auth;
 

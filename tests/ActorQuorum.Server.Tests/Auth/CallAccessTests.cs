@@ -1,15 +1,15 @@
-using ActorQuorum.Auth;
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.Tests.ActorSystems;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Tests.Auth;
 

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
-using ActorQuorum.Auth;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.StateMachine.Auth;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

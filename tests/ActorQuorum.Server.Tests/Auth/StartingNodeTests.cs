@@ -1,10 +1,7 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Listening;
-using ActorQuorum.Tests.Common;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

@@ -1,10 +1,9 @@
-using ActorQuorum.Auth;
-using ActorQuorum.Auth.Stored;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
 using Google.Protobuf;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Tests.Auth;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
@@ -32,6 +32,16 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         _client.Dispose();
         foreach (var server in _servers) await server.DisposeAsync();
         await _cluster.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_wrapped_node_keeps_its_watches()
+    {
+        var store = new QuorumStore(new WrappedNode(_cluster["n1"]));
+        var revision = await store.PutAsync("wrapped", "value");
+        await using var changes = store.WatchAsync(StoreRange.All, revision).GetAsyncEnumerator();
+        (await changes.MoveNextAsync()).ShouldBeTrue();
+        changes.Current.Revision.ShouldBe(revision);
     }
 
     [Fact]

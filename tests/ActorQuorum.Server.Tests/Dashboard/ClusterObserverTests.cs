@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Capabilities;
+using ActorQuorum.NodeState;
 using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Server.Tests.Debug;
@@ -49,9 +49,10 @@ public sealed class DebugServiceTests
     [Fact]
     public async Task A_node_without_this_feature_returns_an_error()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var server = await ServerRig.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
+        using var client = new WireClient(server.Address);
 
-        (await rig.Client.CallAsync(Dump, new DumpRequest())).Code.ShouldBe(12);
+        (await client.CallAsync(Dump, new DumpRequest())).Code.ShouldBe(12);
     }
 
     [Fact]
@@ -64,28 +65,13 @@ public sealed class DebugServiceTests
         (await client.CallAsync(Dump, new DumpRequest())).Code.ShouldBe(14);
     }
 
-    private sealed class InspectableNode : IQuorumNode, IInspectableNode
+    private sealed class InspectableNode : FakeNode
     {
-        private readonly FakeNode _node = new();
-
         public MemberId Vote { get; init; } = new(0xA1);
 
         public MemberId Follower { get; init; } = new(0xB2);
 
-        public Exception? Failure { get; init; }
-
-        public NodeStatus Status => _node.Status;
-
-        public Task Completion => _node.Completion;
-
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-            _node.ProposeAsync(command, cancellationToken);
-
-        public Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-            _node.QueryAsync(query, consistency, cancellationToken);
-
-        public Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => Failure is { } failure
+        public override Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => Failure is { } failure
             ? throw failure
             : Task.FromResult(new NodeInspection
             {

@@ -1,7 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

@@ -1,9 +1,9 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Files;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Requests;
-using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 

@@ -1,8 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

@@ -1,7 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.Runtime;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;

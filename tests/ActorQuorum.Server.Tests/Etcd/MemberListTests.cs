@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 using Akka.Configuration;
 using Member = ActorQuorum.Etcd.Member;
 

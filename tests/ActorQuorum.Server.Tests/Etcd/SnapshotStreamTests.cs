@@ -3,9 +3,8 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Channels;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Etcd;

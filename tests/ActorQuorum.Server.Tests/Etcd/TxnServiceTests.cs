@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.Compare.Types;
 

@@ -1,12 +1,12 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Requests;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
-using ActorQuorum.Tests.Common;
+using ActorQuorum.StateMachine.Requests;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

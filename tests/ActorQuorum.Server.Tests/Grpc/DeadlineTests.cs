@@ -1,7 +1,6 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Grpc;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

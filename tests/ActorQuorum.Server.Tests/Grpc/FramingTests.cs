@@ -1,7 +1,6 @@
 using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

@@ -1,7 +1,5 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Grpc;
 using Grpc.Core;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Http;
 using Grpc.Core;

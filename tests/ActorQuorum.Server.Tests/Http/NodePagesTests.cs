@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Server.Tests.Http;
 

@@ -2,17 +2,15 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Auth.Stored;
-using ActorQuorum.Certificates;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.Common;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
-using Kind = ActorQuorum.Auth.Stored.AuthChange.Types.Kind;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Tests.Listening;
 

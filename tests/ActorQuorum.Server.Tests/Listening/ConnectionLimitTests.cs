@@ -3,10 +3,8 @@ using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,6 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Listening;

@@ -1,8 +1,6 @@
 using System.Text;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Listening;

@@ -1,11 +1,9 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Certificates;
 using ActorQuorum.Configuration;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.Common;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Server.Tests.Listening;

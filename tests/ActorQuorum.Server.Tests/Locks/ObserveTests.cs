@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Locks;

@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 

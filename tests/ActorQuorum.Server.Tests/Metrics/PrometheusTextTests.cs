@@ -1,4 +1,4 @@
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Metrics;
 
 namespace ActorQuorum.Server.Tests.Metrics;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using ActorQuorum.Metrics;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Metrics;
 using Grpc.Core;
 

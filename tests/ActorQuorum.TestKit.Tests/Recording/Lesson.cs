@@ -1,5 +1,5 @@
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Recording;
+using ActorQuorum.TestKit.Cluster.Recording;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 

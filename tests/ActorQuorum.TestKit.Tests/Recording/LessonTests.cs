@@ -1,4 +1,4 @@
-using ActorQuorum.TestKit.Recording;
+using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.TestKit.Tests.Recording;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Invariants;
-using ActorQuorum.TestKit.Recording;
+using ActorQuorum.TestKit.Cluster.Invariants;
+using ActorQuorum.TestKit.Cluster.Recording;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 
@@ -15,7 +15,7 @@ public sealed class RunRecorderTests
     {
         var plain = new SimulationRun(s_options).Execute();
         var recorded = new SimulationRun(s_options);
-        RunRecording.Record(recorded, RecordingWindow.Default, CancellationToken.None).Violation.ShouldBeNull();
+        recorded.Record(RecordingWindow.Default, CancellationToken.None).Violation.ShouldBeNull();
         recorded.Cluster.TraceHash.ShouldBe(plain.TraceHash);
         recorded.Cluster.Steps.ShouldBe(plain.Steps);
     }
@@ -45,7 +45,7 @@ public sealed class RunRecorderTests
     {
         var run = new SimulationRun(s_options with { Duration = TimeSpan.FromSeconds(20) });
         run.Cluster.Invariants.Add(new NoEntry200());
-        var recording = RunRecording.Record(run, new(null, TimeSpan.FromSeconds(1)), CancellationToken.None);
+        var recording = run.Record(new(null, TimeSpan.FromSeconds(1)), CancellationToken.None);
         using var json = JsonDocument.Parse(Json(recording));
         json.RootElement.GetProperty("guarantee").GetString().ShouldBe(nameof(NoEntry200));
         json.RootElement.GetProperty("reason").GetString()!.ShouldContain("has entry 200");
@@ -61,7 +61,7 @@ public sealed class RunRecorderTests
         using var cancellation = new CancellationTokenSource();
         var run = new SimulationRun(s_options);
         run.Cluster.Simulation.After(TimeSpan.FromSeconds(1), cancellation.Cancel);
-        Should.Throw<OperationCanceledException>(() => RunRecording.Record(run, RecordingWindow.Default, cancellation.Token));
+        Should.Throw<OperationCanceledException>(() => run.Record(RecordingWindow.Default, cancellation.Token));
         run.Cluster.Now.ShouldBeLessThan(TimeSpan.FromSeconds(2));
     }
 
@@ -93,7 +93,7 @@ public sealed class RunRecorderTests
     }
 
     private static string Json(SimulationOptions options, RecordingWindow window) =>
-        Json(RunRecording.Record(new(options), window, CancellationToken.None));
+        Json(new SimulationRun(options).Record(window, CancellationToken.None));
 
     private static string Json(RunRecording recording)
     {

@@ -1,4 +1,4 @@
-using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;

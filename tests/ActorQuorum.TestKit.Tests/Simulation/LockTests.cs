@@ -1,4 +1,3 @@
-using ActorQuorum.TestKit.Invariants.Clients;
 using ActorQuorum.TestKit.Programs;
 using Xunit.Abstractions;
 
@@ -14,7 +13,7 @@ public sealed class LockTests(ITestOutputHelper output)
         {
             var run = CreateRun(seed);
             run.Execute();
-            counts.Add(run.Cluster.Invariants.Locks.GetCounts(LockWorkload.LockName));
+            counts.Add(run.Programs.Locks.GetCounts(LockWorkload.LockName));
         }
 
         output.WriteLine(counts.ToString());

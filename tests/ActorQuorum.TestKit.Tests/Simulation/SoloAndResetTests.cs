@@ -1,7 +1,7 @@
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Members;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Invariants;
-using ActorQuorum.TestKit.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants;

@@ -1,7 +1,6 @@
 using System.Runtime.ExceptionServices;
 using ActorQuorum.Actors;
-using ActorQuorum.Files;
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor;
 

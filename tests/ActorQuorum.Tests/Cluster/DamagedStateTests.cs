@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;

@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Cluster;
 

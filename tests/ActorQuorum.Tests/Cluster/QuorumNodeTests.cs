@@ -1,13 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
-using ActorQuorum.Capabilities;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
-using ActorQuorum.Requests;
-using ActorQuorum.Tests.Common;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.NodeState;
+using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

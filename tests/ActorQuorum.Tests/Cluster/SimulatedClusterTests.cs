@@ -1,4 +1,4 @@
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 

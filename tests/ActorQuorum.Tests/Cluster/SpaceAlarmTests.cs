@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;

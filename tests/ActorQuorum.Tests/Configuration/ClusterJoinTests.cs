@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Tests.Configuration;
 

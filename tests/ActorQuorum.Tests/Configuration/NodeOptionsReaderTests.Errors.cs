@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Configuration;
 

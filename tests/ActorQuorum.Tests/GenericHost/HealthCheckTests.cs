@@ -1,4 +1,4 @@
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.PublicApi;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
+using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,6 @@
 using ActorQuorum.DistributedLock;
 using ActorQuorum.Locks;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Locks;
 

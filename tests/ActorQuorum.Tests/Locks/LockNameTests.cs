@@ -1,7 +1,7 @@
 using ActorQuorum.DistributedLock;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.PublicApi;
+using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Locks;
 

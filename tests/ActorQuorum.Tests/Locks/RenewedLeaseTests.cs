@@ -1,9 +1,8 @@
 using ActorQuorum.Commands;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
 using ActorQuorum.Locks;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.Locks;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using Google.Protobuf;
 using static ActorQuorum.Tests.Remoting.MessageGenerators;
@@ -51,7 +51,7 @@ public class BallotEncodingTests
             "port" => () => contact.Port = 65536,
             "no start time" => () => contact.BirthMs = 0,
             "host" => () => contact.Host = "a host",
-            _ => () => contact.Host = new string('h', PeerContact.HostLimitBytes + 1),
+            _ => () => contact.Host = new string('h', HostAndPort.HostLimitBytes + 1),
         })();
         GetDecodeError(new Wire.Ballot { ContactList = new() { Contacts = { contact } } }).ShouldContain("invalid member");
     }
@@ -78,7 +78,7 @@ public class BallotEncodingTests
     {
         var members = Enumerable.Range(1, 1000).Select(i => new RosterEntry(
             new VotingMember(
-                new MemberId((ulong)i), new string('ノ', VotingOptions.MaxNameLength), new string('h', PeerContact.HostLimitBytes),
+                new MemberId((ulong)i), new string('ノ', VotingOptions.MaxNameLength), new string('h', HostAndPort.HostLimitBytes),
                 ushort.MaxValue, 1L << 50),
             1L << 50));
         var update = new RosterUpdate(

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using FsCheck;
 using FsCheck.Fluent;
@@ -32,7 +32,7 @@ internal static class BallotGenerators
     public static Gen<VotingMember> Member =>
         from id in Raw
         from name in Name
-        from host in Gen.Elements(string.Empty, "10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', PeerContact.HostLimitBytes))
+        from host in Gen.Elements(string.Empty, "10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', HostAndPort.HostLimitBytes))
         from port in Gen.Choose(1, ushort.MaxValue)
         from birth in Number
         select new VotingMember(new MemberId(Math.Max(1, id)), name, host, port, Math.Max(1, birth));

@@ -1,5 +1,5 @@
 using ActorQuorum.Remoting.Sockets;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Remoting;

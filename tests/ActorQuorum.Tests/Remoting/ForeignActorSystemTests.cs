@@ -1,9 +1,9 @@
 using ActorQuorum.Hosting;
-using ActorQuorum.Remoting;
-using ActorQuorum.Tests.PublicApi;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Platform;
+using ActorQuorum.Tests.ActorSystems;
+using ActorQuorum.Tests.Node;
 using Akka.Actor;
-using static ActorQuorum.Tests.Hosting.NodeSystems;
+using static ActorQuorum.Tests.ActorSystems.NodeSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Metrics;
-using ActorQuorum.Processors;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Processors;
 using FsCheck;
 using FsCheck.Fluent;
 

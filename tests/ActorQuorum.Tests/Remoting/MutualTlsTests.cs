@@ -3,10 +3,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Certificates;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
-using static ActorQuorum.Tests.Hosting.NodeSystems;
+using static ActorQuorum.Tests.ActorSystems.NodeSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Remoting;
 

@@ -1,7 +1,8 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 
@@ -39,7 +40,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         newer.Peers.Send(newer.Heartbeat(older));
         older.Peers.Send(older.Heartbeat(newer));
         foreach (var member in new[] { newer, older }) await member.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
-        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id)).ShouldBe((1, Features.FeatureLevel.Current));
+        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id)).ShouldBe((1, FeatureLevel.Current));
 
         Volatile.Write(ref level, 2);
         newer.Peers.Send(newer.Heartbeat(older, round: 2));

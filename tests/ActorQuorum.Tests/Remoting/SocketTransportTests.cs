@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.NetworkInformation;
 using ActorQuorum.Configuration;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Sockets;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
-using static ActorQuorum.Tests.Hosting.NodeSystems;
+using static ActorQuorum.Tests.ActorSystems.NodeSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 

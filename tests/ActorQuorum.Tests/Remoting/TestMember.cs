@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Remoting;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Roles;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Roles;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Roles;
-using ActorQuorum.Tests.Hosting;
+using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Roles;
 

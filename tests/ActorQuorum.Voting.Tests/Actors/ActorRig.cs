@@ -1,8 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Files;
-using ActorQuorum.Hosting;
-using ActorQuorum.Log;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor;
 

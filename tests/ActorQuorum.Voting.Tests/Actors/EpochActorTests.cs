@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Voting;
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Epochs;
 using Akka.Actor;

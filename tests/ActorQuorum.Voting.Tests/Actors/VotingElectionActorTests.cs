@@ -1,9 +1,9 @@
-using ActorQuorum.Capabilities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Epochs;
 using Akka.Actor;

@@ -1,7 +1,7 @@
 using System.Net;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Voting.Discovery;
 using FsCheck;
@@ -119,7 +119,7 @@ public sealed class AnnouncementTests
         from name in Gen.Elements(
             "a", "Knoten größer", "узел-7", "نود", new string('ノ', VotingOptions.MaxNameLength),
             string.Concat(Enumerable.Repeat("🙂", 150)))
-        from host in Gen.Elements("10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', PeerContact.HostLimitBytes))
+        from host in Gen.Elements("10.0.0.1", "fe80::1%eth0", "a-host.example", new string('h', HostAndPort.HostLimitBytes))
         from port in Gen.Choose(1, ushort.MaxValue)
         select new VotingMember(new((ulong)id + Self.Value), name, host, port, id);
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 using ActorQuorum.Voting.Discovery;
 
 namespace ActorQuorum.Voting.Tests.Discovery;

@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.Core.Voting.Members;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Voting.Epochs;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Metrics;
-using ActorQuorum.Tests.Metrics;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Tests.Node.Instances;
 
 namespace ActorQuorum.Voting.Tests.Nodes;
 

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

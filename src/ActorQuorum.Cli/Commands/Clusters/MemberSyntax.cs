@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Etcd;
@@ -50,11 +51,11 @@ internal static class MemberSyntax
     /// <exception cref="CommandFailedException">There is no such member.</exception>
     public static IReadOnlyList<Member> Find(IReadOnlyList<Member> members, IEnumerable<string> words) => [.. words.Select(word =>
         members.FirstOrDefault(member => member.Name == word)
-        ?? members.FirstOrDefault(member => Output.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
+        ?? members.FirstOrDefault(member => Invocation.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
         ?? throw new CommandFailedException(
             ExitCode.Failed,
             $"there is no member '{word}'; the members are "
-            + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Output.Show.Id(member.ID)))}."))];
+            + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Invocation.Show.Id(member.ID)))}."))];
 
     private static AddedMember? Parse(string word, ArgumentResult result)
     {

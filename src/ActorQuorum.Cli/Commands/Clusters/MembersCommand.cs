@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

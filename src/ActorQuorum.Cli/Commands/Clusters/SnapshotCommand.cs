@@ -2,12 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;

@@ -2,13 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
-using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Features;
-using ActorQuorum.Server.Gateway;
+using ActorQuorum.Platform;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;

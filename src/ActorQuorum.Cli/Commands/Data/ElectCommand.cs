@@ -1,13 +1,11 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues.Leases;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
-using ActorQuorum.Server.Gateway;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;

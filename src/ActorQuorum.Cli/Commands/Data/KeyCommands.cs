@@ -1,8 +1,8 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Cli.Transactions;
-using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;

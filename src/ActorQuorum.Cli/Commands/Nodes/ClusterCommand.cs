@@ -1,7 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Clusters;
-using ActorQuorum.Cli.Commands.Options;
-using ActorQuorum.Commands;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

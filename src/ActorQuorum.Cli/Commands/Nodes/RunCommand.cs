@@ -1,11 +1,12 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Clusters;
 using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Configuration.Compatibility;
+using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Roles;
 using ActorQuorum.Voting;
 using Serilog.Extensions.Logging;
@@ -15,9 +16,6 @@ namespace ActorQuorum.Cli.Commands.Nodes;
 /// <summary><c>run</c>: runs one node in this process.</summary>
 internal static class RunCommand
 {
-    /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
-    public const string FollowInput = "--follow-stdin";
-
     public static Command Build()
     {
         var config = new Option<string>("--config", "-c")
@@ -46,7 +44,7 @@ internal static class RunCommand
             },
         };
         var debug = new Option<bool>("--debug", "-d") { Description = "Log debug messages too." };
-        var follow = new Option<bool>(FollowInput) { Hidden = true };
+        var follow = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
             "Runs one node. q + Enter hands over leadership and stops it. Ctrl-C or SIGTERM stops it immediately.",

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Files;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

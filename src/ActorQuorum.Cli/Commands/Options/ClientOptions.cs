@@ -2,7 +2,6 @@ using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Options;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Options;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Locks;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Options;
 

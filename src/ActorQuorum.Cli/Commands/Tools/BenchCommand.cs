@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 using ActorQuorum.Cli.Bench;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using ActorQuorum.Cli.Certificates;
-using ActorQuorum.Cli.Commands.Options;
-using ActorQuorum.Commands;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Tls;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Compatibility;
-using ActorQuorum.Commands;
+using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 

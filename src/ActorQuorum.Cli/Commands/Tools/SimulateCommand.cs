@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
-using ActorQuorum.Commands;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 
 namespace ActorQuorum.Cli.Commands.Users;
 

@@ -1,11 +1,10 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Gateway;
 
 namespace ActorQuorum.Cli.Commands.Users;
 

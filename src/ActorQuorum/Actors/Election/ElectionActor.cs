@@ -1,5 +1,4 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.NodeState;

@@ -1,7 +1,6 @@
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Snapshots;
 
 namespace ActorQuorum.Actors.Snapshots;
 

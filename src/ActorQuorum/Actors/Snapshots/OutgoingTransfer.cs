@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using ActorQuorum.Files;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Actors.Snapshots;
 

@@ -1,7 +1,7 @@
-using ActorQuorum.Files;
-using ActorQuorum.Hosting;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.NodeState;
-using ActorQuorum.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Snapshots;

@@ -1,6 +1,6 @@
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.NodeState;
 using ActorQuorum.Requests;
-using ActorQuorum.Snapshots;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

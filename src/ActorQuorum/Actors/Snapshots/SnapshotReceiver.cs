@@ -1,9 +1,9 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Files;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Snapshots;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

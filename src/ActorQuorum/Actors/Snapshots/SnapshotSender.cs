@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Files;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Snapshots;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

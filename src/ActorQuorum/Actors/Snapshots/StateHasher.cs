@@ -1,7 +1,7 @@
 using ActorQuorum.Core;
 using ActorQuorum.Duties.Alarms;
-using ActorQuorum.KeyValues;
 using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Snapshots;

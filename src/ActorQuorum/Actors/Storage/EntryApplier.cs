@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Features;
-using ActorQuorum.Hosting;
-using ActorQuorum.KeyValues;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;

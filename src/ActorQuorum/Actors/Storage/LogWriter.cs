@@ -1,7 +1,6 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Hosting;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;

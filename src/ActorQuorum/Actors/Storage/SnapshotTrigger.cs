@@ -1,8 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Files;
 using ActorQuorum.NodeState;
-using ActorQuorum.Requests;
+using ActorQuorum.Platform.Files;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;

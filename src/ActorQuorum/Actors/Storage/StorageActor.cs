@@ -1,7 +1,7 @@
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.Files;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Requests;
 using Akka.Actor;
 

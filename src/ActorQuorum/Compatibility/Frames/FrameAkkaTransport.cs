@@ -25,7 +25,7 @@ internal sealed class FrameAkkaTransport : Akka.Remote.Transport.Transport
         """);
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() =>
-        Task.FromResult(_network.Listen(System.Settings.Setup.Get<Remoting.InboundLoad>().Value));
+        Task.FromResult(_network.Listen(System.Settings.Setup.Get<Remoting.Sockets.InboundLoad>().Value));
 
     public override Task<AssociationHandle> Associate(Address remoteAddress) => _network.ConnectAsync(remoteAddress);
 

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text;
+using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Hosting;
-using ActorQuorum.Remoting;
-using ActorQuorum.Runtime;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Transport;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -13,7 +14,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Compatibility.Frames;
 
 /// <summary>Builds the connections that Akka.Remote needs from the frames of a program's <see cref="IFrameTransport"/>.</summary>
-internal sealed class FrameNetwork(NodeServices services, ClusterIdentity identity, ulong clusterId)
+internal sealed class FrameNetwork(
+    Func<FrameTransportContext, IFrameTransport> create, NodeOptions options, ILoggerFactory loggers, TimeProvider time,
+    ClusterIdentity identity, ulong clusterId)
     : Setup, IFrameReceiver, IAsyncDisposable
 {
     public const string Scheme = "frames";
@@ -25,8 +28,8 @@ internal sealed class FrameNetwork(NodeServices services, ClusterIdentity identi
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ILogger _logger = services.Loggers.CreateLogger("ActorQuorum.Transport");
-    private readonly LogThrottle _throttle = new(services.Time, TimeSpan.FromSeconds(10));
+    private readonly ILogger _logger = loggers.CreateLogger("ActorQuorum.Transport");
+    private readonly LogThrottle _throttle = new(time, TimeSpan.FromSeconds(10));
     private readonly Address _address = ToAddress(identity.Self.PeerAddress);
     private readonly Lock _acceptGate = new();
 
@@ -35,11 +38,7 @@ internal sealed class FrameNetwork(NodeServices services, ClusterIdentity identi
     private IFrameTransport? _transport;
     private FrameMembers _members = null!;
 
-    public int PayloadLimitBytes { get; } = services.Options.Limits.FrameSizeBytes + NodeSystemSettings.EnvelopeBytes;
-
-    /// <summary>Returns null if the program has no frame transport.</summary>
-    public static FrameNetwork? Create(NodeServices services, ClusterIdentity identity, ulong clusterId) =>
-        services.Builder.CreateFrameTransport is null ? null : new(services, identity, clusterId);
+    public int PayloadLimitBytes { get; } = options.Limits.FrameSizeBytes + NodeSystemSettings.EnvelopeBytes;
 
     public (Address, TaskCompletionSource<IAssociationEventListener>) Listen(InboundLoad load)
     {
@@ -51,9 +50,9 @@ internal sealed class FrameNetwork(NodeServices services, ClusterIdentity identi
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var self = identity.Self;
-        _transport = services.Builder.CreateFrameTransport!(
+        _transport = create(
             new(clusterId, self.Id, self.PeerAddress, FrameHeader.SizeBytes + PayloadLimitBytes));
-        _members = new(_transport, services.Time);
+        _members = new(_transport, time);
         foreach (var member in identity.Members) AddMember(member.Id, member.PeerAddress);
         await _transport.StartAsync(this, cancellationToken).ConfigureAwait(false);
         _started.SetResult();
@@ -75,7 +74,7 @@ internal sealed class FrameNetwork(NodeServices services, ClusterIdentity identi
         var ownAddress = Encoding.UTF8.GetBytes(identity.Self.PeerAddress);
         for (var attempt = 0; attempt < OpenAttempts && connection.Send(FrameKind.Open, ownAddress); attempt++)
         {
-            await Task.WhenAny(connection.Opened.Task, Task.Delay(s_openInterval, services.Time)).ConfigureAwait(false);
+            await Task.WhenAny(connection.Opened.Task, Task.Delay(s_openInterval, time)).ConfigureAwait(false);
             if (connection.Opened.Task.IsCompleted) return connection;
         }
 

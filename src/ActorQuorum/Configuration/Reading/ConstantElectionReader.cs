@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using ActorQuorum.Remoting;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Configuration.Reading;
 
@@ -94,7 +94,7 @@ internal static class ConstantElectionReader
     private static string? ReadAdvertised(SettingsSection section)
     {
         if (section.OptionalText("advertise") is not { } text) return null;
-        if (!PeerContact.IsHost(text))
+        if (!HostAndPort.IsHost(text))
             throw section.Error("advertise", $"must be an address or a host name without a port, but is \"{text}\".");
         return IPAddress.TryParse(text, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
             ? throw section.Error(

@@ -1,4 +1,3 @@
-using ActorQuorum.Configuration.Compatibility;
 using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;

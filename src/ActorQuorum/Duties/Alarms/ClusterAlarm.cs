@@ -1,7 +1,5 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
 
 namespace ActorQuorum.Duties.Alarms;
 

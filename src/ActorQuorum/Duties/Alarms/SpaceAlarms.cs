@@ -1,11 +1,10 @@
-using ActorQuorum.Core.Raft;
-using ActorQuorum.Files;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;

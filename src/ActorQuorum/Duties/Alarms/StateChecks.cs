@@ -1,10 +1,9 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;

@@ -1,8 +1,5 @@
-using ActorQuorum.Auth;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Requests;
 
 namespace ActorQuorum.Duties.Compaction;

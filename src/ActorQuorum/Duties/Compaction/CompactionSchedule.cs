@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.KeyValues.History;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.Duties.Compaction;
 

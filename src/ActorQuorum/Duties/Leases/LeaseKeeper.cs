@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Leases;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.Duties.Leases;
 

@@ -1,5 +1,4 @@
-using ActorQuorum.Core.Raft;
-using ActorQuorum.KeyValues.Leases;
+using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.Duties.Leases;
 

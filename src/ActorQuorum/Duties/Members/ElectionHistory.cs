@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Log;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Duties.Members;

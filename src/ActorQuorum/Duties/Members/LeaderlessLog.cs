@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Duties.Members;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Runtime;
 
 namespace ActorQuorum.Duties.Members;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using ActorQuorum.KeyValues;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Duties.Members;
 

@@ -1,10 +1,9 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Upgrades;

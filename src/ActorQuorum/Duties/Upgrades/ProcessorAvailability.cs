@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
-using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Duties.Upgrades;
 

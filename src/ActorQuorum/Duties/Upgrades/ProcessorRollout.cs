@@ -1,7 +1,7 @@
-using ActorQuorum.Processors;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Duties.Upgrades;
 

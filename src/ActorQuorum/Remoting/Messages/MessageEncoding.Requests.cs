@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Remoting.Messages;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.Metrics;
+using ActorQuorum.Platform.Metrics;
 using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Messages;

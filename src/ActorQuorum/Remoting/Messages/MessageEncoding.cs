@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Features;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.History;
-using ActorQuorum.KeyValues.Requests;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
 using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Messages;

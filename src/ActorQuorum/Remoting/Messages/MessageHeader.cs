@@ -1,4 +1,4 @@
-using ActorQuorum.Features;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Remoting.Messages;
 

@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.KeyValues;
-using ActorQuorum.KeyValues.Leases;
 
 namespace ActorQuorum.Remoting.Messages;
 

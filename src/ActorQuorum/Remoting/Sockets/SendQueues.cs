@@ -1,4 +1,3 @@
-using ActorQuorum.Capabilities;
 using Akka.Actor;
 
 namespace ActorQuorum.Remoting.Sockets;

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using ActorQuorum.Capabilities;
-using ActorQuorum.Hosting;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using ActorQuorum.Platform;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Certificates;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Akka.Configuration;
 

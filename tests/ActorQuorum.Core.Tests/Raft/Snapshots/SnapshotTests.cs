@@ -1,6 +1,5 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 using static ActorQuorum.Core.Tests.Harness.CompactedClusters;

@@ -1,5 +1,5 @@
-using ActorQuorum.Cli;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
 using Grpc.Core;

@@ -1,13 +1,13 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Configuration;
-using ActorQuorum.Hosting;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Snapshots;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Hosting;
-using ActorQuorum.Tests.Storage;
+using ActorQuorum.Tests.ActorSystems;
+using ActorQuorum.Tests.Durability;
+using ActorQuorum.Tests.NodeState;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 

@@ -1,8 +1,6 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Tests.Storage;
+using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 

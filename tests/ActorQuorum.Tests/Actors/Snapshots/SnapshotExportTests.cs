@@ -1,6 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.Requests;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

@@ -1,9 +1,9 @@
-using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.KeyValues.Snapshots;
+using ActorQuorum.Actors;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Snapshots;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Storage;
+using ActorQuorum.Tests.Durability;
 using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

@@ -1,6 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
 using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;

@@ -1,0 +1,10 @@
+using System.CommandLine;
+
+namespace ActorQuorum.Cli.Invocation;
+
+internal sealed class DocumentedCommand(string name, string description, params string[] examples) : Command(name, description)
+{
+    public IReadOnlyList<string> Examples { get; } = examples;
+
+    public IReadOnlyList<string> Details { get; init; } = [];
+}

@@ -1,0 +1,44 @@
+using ActorQuorum.Core.Raft.Members;
+
+namespace ActorQuorum.Core.Raft.Log;
+
+/// <summary>
+/// Turns a member into a single-node cluster by rewriting its disk, without consulting other members (docs/deviations.md, "Identity").
+/// This is safe only because members of the old cluster ignore messages with the new cluster id.
+/// </summary>
+internal static class ClusterOfOne
+{
+    /// <summary>
+    /// Returns the new durable state. All entries are kept, because a single node cannot know which were committed. A configuration
+    /// containing only this member is appended and supersedes all earlier ones (Raft §6). When the member starts, it wins an election
+    /// and commits an entry in its own term, which also commits all earlier entries (§5.4.2).
+    /// </summary>
+    /// <param name="current">The current content of the disk.</param>
+    /// <param name="self">The member. It needs a new incarnation, because the previous incarnation belongs to the old cluster.</param>
+    /// <param name="contact">The member's name and addresses.</param>
+    /// <param name="minTerm">The lowest term to continue in. The old cluster may have used terms that this disk does not show.</param>
+    public static DurableState Create(DurableState current, Voter self, MemberContact contact, long minTerm = 0)
+    {
+        var snapshot = current.Snapshot;
+        Invariant.Check(
+            snapshot.Index >= current.Base.Index && snapshot.Index <= current.LastIndex,
+            $"the snapshot ends at entry {snapshot.Index}, but the log covers entries {current.Base.Index + 1} to {current.LastIndex}");
+
+        var term = Math.Max(Math.Max(current.State.Term, current.LastTerm) + 1, minTerm);
+        var index = current.LastIndex + 1;
+        var membership = new Membership(
+        [
+            new ClusterMember(self.Id, self.Incarnation)
+            {
+                IsVoter = true, Session = index, Contact = contact.IsWithinBounds ? contact : MemberContact.Unknown,
+            },
+        ]);
+        return new(
+            new(term, MemberId.None, Proven: true, membership.Voters),
+            [.. current.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())])
+        {
+            Base = current.Base,
+            Snapshot = snapshot.Index == 0 ? snapshot : snapshot with { Membership = membership, Founding = membership.Voters },
+        };
+    }
+}

@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft.Members;
+
+namespace ActorQuorum.Core.Raft.Log;
+
+/// <summary>
+/// All configurations in the log. A configuration takes effect as soon as it is appended, and is rolled back if truncated (Raft §6).
+/// </summary>
+internal sealed class MembershipHistory(Membership founding)
+{
+    private readonly List<(long Index, Membership Membership)> _configurations = [(0, founding)];
+    private ImmutableArray<Voter> _compactedFounders = [];
+
+    /// <summary>The latest configuration in the log, committed or not.</summary>
+    public Membership Latest => _configurations[^1].Membership;
+
+    /// <summary>The index of <see cref="Latest"/>; zero for the founding configuration.</summary>
+    public long LatestIndex => _configurations[^1].Index;
+
+    /// <summary>
+    /// The voters in the first leader's configuration, or the single member left by <see cref="ClusterOfOne"/>.
+    /// Snapshots store the founders too, because compaction removes the entry that lists them.
+    /// </summary>
+    public ImmutableArray<Voter> Founders
+    {
+        get
+        {
+            for (var i = _configurations.Count - 1; i > 0; i--)
+                if (_configurations[i].Membership.IsFoundedAt(_configurations[i].Index))
+                    return _configurations[i].Membership.Voters;
+            if (!_compactedFounders.IsEmpty) return _compactedFounders;
+            return _configurations.Count > 1 ? _configurations[1].Membership.Voters : [];
+        }
+    }
+
+    /// <summary>Returns the latest configuration up to <paramref name="commitIndex"/>.</summary>
+    public Membership CommittedAt(long commitIndex)
+    {
+        for (var i = _configurations.Count - 1; i > 0; i--)
+            if (_configurations[i].Index <= commitIndex)
+                return _configurations[i].Membership;
+        return _configurations[0].Membership;
+    }
+
+    /// <summary>Returns the index of the latest committed configuration, or zero.</summary>
+    public long CommittedIndexAt(long commitIndex)
+    {
+        for (var i = _configurations.Count - 1; i > 0; i--)
+            if (_configurations[i].Index <= commitIndex)
+                return _configurations[i].Index;
+        return _configurations[0].Index;
+    }
+
+    public void Appended(Entry entry)
+    {
+        if (entry.Kind == EntryKind.Configuration) _configurations.Add((entry.Index, Membership.Decode(entry.Payload.Span)));
+    }
+
+    public void TruncatedFrom(long index) => _configurations.RemoveAll(c => c.Index >= index && c.Index > 0);
+
+    /// <summary>
+    /// Sets the initial configuration when the cluster is founded, unless a newer configuration was restored from a snapshot.
+    /// </summary>
+    public void SetFoundingMembership(Membership membership)
+    {
+        if (_configurations[0].Index == 0) _configurations[0] = (0, membership);
+    }
+
+    /// <summary>Starts a new history with the configuration in a snapshot.</summary>
+    public void Restart(SnapshotMetadata metadata)
+    {
+        var membership = metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership;
+        _configurations.Clear();
+        _configurations.Add((metadata.Index, membership));
+        _compactedFounders = metadata.Founding;
+    }
+
+    /// <summary>
+    /// Updates the history after a compaction. Only the latest configuration up to <paramref name="index"/> is still needed.
+    /// </summary>
+    public void CompactedTo(long index)
+    {
+        _compactedFounders = Founders;
+        var latest = _configurations.FindLastIndex(c => c.Index <= index);
+        if (latest > 0) _configurations.RemoveRange(0, latest);
+    }
+}

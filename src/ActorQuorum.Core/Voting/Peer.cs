@@ -1,0 +1,68 @@
+using ActorQuorum.Core.Voting.Members;
+
+namespace ActorQuorum.Core.Voting;
+
+/// <summary>The last known state of another node. Times use this node's clock unless stated otherwise.</summary>
+internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
+{
+    public static readonly TimeSpan Never = TimeSpan.FromDays(-36500);
+
+    public VotingMember Member { get; } = member;
+
+    public MemberId Id => Member.Id;
+
+    /// <summary>Whether another peer has ever had the same name. If not, the search for duplicates can be skipped.</summary>
+    public bool HasDuplicateName { get; set; }
+
+    public TimeSpan DiscoveredAt { get; } = discoveredAt;
+
+    /// <summary>When this node began expecting messages from the peer: at discovery, or when the peer entered the roster.</summary>
+    public TimeSpan ExpectedAt { get; set; } = discoveredAt;
+
+    /// <summary>When this node learned of the peer's current roster entry.</summary>
+    public TimeSpan RosteredAt { get; set; } = Never;
+
+    public TimeSpan HeardAt { get; set; } = Never;
+
+    /// <summary>When this node sent the most recent <see cref="Beat"/> that the peer has acknowledged.</summary>
+    public TimeSpan AnsweredAt { get; set; } = Never;
+
+    /// <summary>Like <see cref="AnsweredAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>
+    public TimeSpan FollowedAt { get; set; } = Never;
+
+    /// <summary>The send time of the peer's latest message, by the peer's clock. The next beat to the peer echoes it.</summary>
+    public TimeSpan EchoStamp { get; set; }
+
+    public long LastSequence { get; set; }
+
+    public Beat? Last { get; set; }
+
+    /// <summary>Whether messages were getting through in both directions at the last check.</summary>
+    public bool IsLive { get; set; }
+
+    public bool WasLive { get; set; }
+
+    public TimeSpan SentAt { get; set; } = Never;
+
+    public TimeSpan RosterSentAt { get; set; } = Never;
+
+    public RosterStamp RosterSent { get; set; }
+
+    public VotingEpoch RosterSentEpoch { get; set; }
+
+    public TimeSpan ContactsSentAt { get; set; } = Never;
+
+    /// <summary>How long to wait before resending the contact list.</summary>
+    public TimeSpan ContactsPause { get; set; }
+
+    public TimeSpan RefusedAt { get; set; } = Never;
+
+    public FormationId Formation => Last?.Epoch.Formation ?? FormationId.None;
+
+    public bool ClaimsToAct => Last?.ClaimState == ClaimState.Acting;
+
+    /// <summary>Whether the peer can help found a new formation, because it has no formation or its formation has no majority.</summary>
+    public bool IsUnbound =>
+        Last is { } last && last.Participation != Participation.Abstaining
+        && (last.Epoch.IsNone || last.Participation == Participation.Waiting);
+}

@@ -1,0 +1,19 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>
+/// The second address of a server (<c>server.admin-address</c>). It serves administrative calls and metrics, which the client address then
+/// refuses.
+/// </summary>
+internal sealed class AdminAddress(ListenOptions listenOptions)
+{
+    public IPEndPoint EndPoint => listenOptions.IPEndPoint!;
+
+    public bool IsUsedBy(ConnectionInfo connection) =>
+        connection.LocalPort == EndPoint.Port
+        && (EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any)
+            || EndPoint.Address.Equals(connection.LocalIpAddress));
+}

@@ -1,0 +1,130 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Linearizability;
+using ActorQuorum.TestKit.Linearizability.Models;
+
+namespace ActorQuorum.TestKit.Clients;
+
+/// <summary>A client that sends requests for random keys to random nodes, one at a time, with pauses in between.</summary>
+internal sealed class SimulatedClient(
+    SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
+{
+    private const int Keys = 5;
+    private const double TimeoutSeconds = 3;
+    private const double ShortTimeoutSeconds = 0.3;
+    private readonly string?[] _lastSeen = new string?[Keys];
+    private int _values;
+
+    /// <summary>The solo node that receives all requests, or null to use all nodes of the cluster.</summary>
+    public SimulatedNode? SoloNode { get; init; }
+
+    /// <summary>A prefix that distinguishes this client's keys and values from those written to another cluster.</summary>
+    public string Prefix { get; init; } = "";
+
+    public bool IsStopped { get; set; }
+
+    public bool IsBusy { get; private set; }
+
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), Next);
+
+    private void Next()
+    {
+        if (IsStopped) return;
+        var node = SoloNode ?? ChooseNode();
+        if (!node.IsRunning)
+        {
+            Start();
+            return;
+        }
+
+        var key = (int)random.Below(Keys);
+        var input = CreateRandomInput($"{Prefix}k{key}", _lastSeen[key]);
+        var calledAt = cluster.Now;
+        IsBusy = true;
+        var request = Send(node, input);
+        request.Completed = () => Complete(node, request, input, key, calledAt);
+        if (request.IsEnded) Complete(node, request, input, key, calledAt);
+    }
+
+    /// <summary>
+    /// Chooses a node. Half of the time, this prefers a node that considers itself the leader, because that node may have been
+    /// deposed without knowing it.
+    /// </summary>
+    private SimulatedNode ChooseNode()
+    {
+        var randomIndex = (int)random.Below(cluster.Nodes.Count);
+        if (random.Below(2) == 0) return cluster.Nodes[randomIndex];
+        for (var i = 0; i < cluster.Nodes.Count; i++)
+        {
+            var node = cluster.Nodes[(randomIndex + i) % cluster.Nodes.Count];
+            if (node.IsRunning && node.Role == Role.Leader) return node;
+        }
+
+        return cluster.Nodes[randomIndex];
+    }
+
+    private KeyValueInput CreateRandomInput(string key, string? lastSeen) => random.Below(4) switch
+    {
+        0 => KeyValueInput.Get(key),
+        1 => KeyValueInput.Put(key, NextValue()),
+        2 => KeyValueInput.Delete(key),
+        _ => KeyValueInput.CompareAndSet(key, lastSeen, NextValue()),
+    };
+
+    private string NextValue() => $"{Prefix}{number}.{++_values}";
+
+    private SimulatedRequest Send(SimulatedNode node, KeyValueInput input) => input.Kind switch
+    {
+        KeyValueOperation.Get => cluster.Get(node, input.Key, timeoutSeconds: random.Below(2) == 0 ? TimeoutSeconds : ShortTimeoutSeconds),
+        KeyValueOperation.Put => cluster.Put(node, input.Key, input.Value!, TimeoutSeconds),
+        KeyValueOperation.Delete => cluster.Delete(node, input.Key, TimeoutSeconds),
+        _ => cluster.CompareAndSet(node, input.Key, input.Expected, input.Value!, TimeoutSeconds),
+    };
+
+    /// <summary>
+    /// Records an operation in the history. An operation that definitely had no effect is omitted. An operation whose outcome is
+    /// unknown is recorded without a return time.
+    /// </summary>
+    private void Complete(SimulatedNode node, SimulatedRequest request, KeyValueInput input, int key, TimeSpan calledAt)
+    {
+        IsBusy = false;
+        if (request.Result is { IsSuccess: true } result)
+        {
+            var output = ToOutput(input, result);
+            if (input.Kind == KeyValueOperation.Get) _lastSeen[key] = output.Value;
+            history.Add(new(number, input, output, calledAt.Ticks, cluster.Now.Ticks));
+            CountAnswer(node);
+        }
+        else if (request.Error == QuorumError.OutcomeUnknown && input.Kind != KeyValueOperation.Get)
+        {
+            history.Add(new(number, input, calledAt.Ticks));
+            cluster.Coverage.Unknown++;
+        }
+        else if (request.Error == QuorumError.UpgradeNeeded)
+        {
+            cluster.Coverage.UpgradesNeeded++;
+        }
+
+        Start();
+    }
+
+    private void CountAnswer(SimulatedNode node)
+    {
+        if (SoloNode is not null)
+        {
+            cluster.Coverage.AnsweredAlone++;
+            return;
+        }
+
+        cluster.Coverage.Answered++;
+        if (node.Identity.IsJoining) cluster.Coverage.AnsweredByNewcomers++;
+    }
+
+    private static KeyValueOutput ToOutput(KeyValueInput input, CommandResult result) => input.Kind switch
+    {
+        KeyValueOperation.Get => KeyValueOutput.Got(StoredText.ReadValue(result)),
+        KeyValueOperation.Put => KeyValueOutput.Done,
+        KeyValueOperation.Delete => new(StoredText.HasDeleted(result)),
+        _ => new(StoredText.HasSucceeded(result)),
+    };
+}

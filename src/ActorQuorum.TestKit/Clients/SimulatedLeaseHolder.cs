@@ -1,0 +1,98 @@
+using ActorQuorum.Core;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.TestKit.Clients;
+
+/// <summary>
+/// A client that attaches a key to a lease and keeps the lease alive. Occasionally it abandons or revokes the lease and starts over.
+/// The key must exist for as long as the client can rely on the lease, and must be deleted with the lease.
+/// </summary>
+internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)
+{
+    public const string KeyPrefix = "held by ";
+
+    private const int IdStep = 1000;
+    private const int MinTtlSeconds = 2;
+    private const int TtlChoices = 6;
+    private long _id = number;
+    private string _key = "";
+    private long _ttlSeconds;
+    private bool _isKeyWritten;
+    private TimeSpan _validUntil;
+
+    public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
+    {
+        _id += IdStep;
+
+        // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
+        _key = $"{KeyPrefix}{_id}";
+        (_ttlSeconds, _isKeyWritten, _validUntil) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
+        var sentAt = Cluster.Now;
+        Send(node => Cluster.GrantLease(node, _id, _ttlSeconds, TimeoutSeconds), granted =>
+        {
+            if (granted.Result is not { IsSuccess: true })
+            {
+                Start();
+                return;
+            }
+
+            Cluster.Coverage.LeasesGranted++;
+            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, _ttlSeconds);
+            Put();
+        });
+    });
+
+    private void Put() => Send(node => Cluster.Put(node, _key, $"{_id}", TimeoutSeconds, _id), put =>
+    {
+        _isKeyWritten = put.Result is { IsSuccess: true };
+        Continue();
+    });
+
+    private void Continue() => After(Random.Between(Pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
+    {
+        switch (Random.Below(16))
+        {
+            case 0: Start(); break;
+            case 1: Send(node => Cluster.RevokeLease(node, _id, TimeoutSeconds), _ => Start()); break;
+            case < 5: Read(); break;
+            default: Renew(); break;
+        }
+    });
+
+    private void Renew()
+    {
+        var sentAt = Cluster.Now;
+        Send(node => Cluster.KeepAlive(node, _id, TimeoutSeconds), renewed =>
+        {
+            if (renewed.Result is { IsSuccess: true } result)
+            {
+                Cluster.Coverage.KeepAlives++;
+                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
+                Continue();
+            }
+            else if (renewed.Result is null)
+            {
+                Continue();
+            }
+            else
+            {
+                Require(Cluster.Now >= _validUntil, $"lease {_id} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
+                Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
+                {
+                    Require(read.Result is null || read.Value is null, $"{_key} exists, but lease {_id} does not");
+                    Start();
+                });
+            }
+        });
+    }
+
+    private void Read() => Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
+    {
+        var isHeld = _isKeyWritten && read.Result is not null && Cluster.Now < _validUntil;
+        Require(
+            !isHeld || read.Value == $"{_id}",
+            $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_validUntil.TotalSeconds:F3} s");
+        Continue();
+    });
+}

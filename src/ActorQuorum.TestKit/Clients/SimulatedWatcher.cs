@@ -1,0 +1,155 @@
+using System.Text;
+using ActorQuorum.Core;
+using ActorQuorum.Node.Instances;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+namespace ActorQuorum.TestKit.Clients;
+
+/// <summary>
+/// A client that watches a random range. When its node stops, and also at random times, it resumes from the next revision on
+/// another node. It must receive every committed change in its range exactly once and in order, unless the change was compacted
+/// before it was read.
+/// </summary>
+internal sealed class SimulatedWatcher
+{
+    private const int MaxChanges = 8;
+    private const int DelayDoublings = 11;
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_maxGap = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_maxConnectionTime = TimeSpan.FromSeconds(6);
+    private static readonly (string Key, string End)[] s_ranges = [("k1", ""), ("k", "l"), ("k1", "k4"), ("k2", "\0")];
+    private readonly SimulatedCluster _cluster;
+    private readonly SplitMix64 _random;
+    private readonly CommittedChanges _committed;
+    private readonly WatchOptions _options;
+    private TimeSpan _maxDelay;
+    private readonly List<KeyVersion> _changes = [];
+    private SimulatedNode? _node;
+    private NodeActors? _actors;
+    private Watch? _watch;
+    private TimeSpan _reconnectAt;
+    private long _nextRevision = 1;
+    private int _delivered;
+    private bool _isCatchingUp;
+
+    public SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
+    {
+        (_cluster, _random, _committed) = (cluster, random, committed);
+        var (key, end) = s_ranges[random.Below(s_ranges.Length)];
+        _options = new(new(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)))
+        {
+            SkipsPuts = random.Below(6) == 0, SkipsDeletes = random.Below(6) == 0,
+        };
+        _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
+    }
+
+    public bool IsUpToDate => FindUndelivered(long.MaxValue) is null;
+
+    /// <summary>Makes the watcher read quickly and stay on one member, which must then deliver all remaining changes.</summary>
+    public void StartCatchingUp()
+    {
+        (_isCatchingUp, _maxDelay, _reconnectAt) = (true, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
+    }
+
+    public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
+
+    /// <summary>Reconnects if the node has stopped or it is time to switch nodes.</summary>
+    private void CheckConnection()
+    {
+        if (_node is null || _node.Actors != _actors || !_node.IsRunning || _cluster.Now >= _reconnectAt) Connect();
+        Start();
+    }
+
+    private void Connect()
+    {
+        _watch?.Dispose();
+        _watch = null;
+        var nodes = _isCatchingUp ? _cluster.Members : _cluster.Nodes;
+        var node = nodes[(int)_random.Below(nodes.Count)];
+        if (!node.IsRunning) return;
+        (_node, _actors) = (node, node.Actors);
+        _reconnectAt = _isCatchingUp ? TimeSpan.MaxValue : _cluster.Now + _random.Between(s_checkInterval, s_maxConnectionTime);
+        Watch? watch = null;
+        watch = _watch = node.Watches.Open(_options, _nextRevision, () => ReadLater(watch!));
+        ReadLater(watch);
+        _cluster.Coverage.Watches++;
+    }
+
+    private void ReadLater(Watch watch) => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, _maxDelay), () =>
+    {
+        if (watch == _watch && _node!.Actors == _actors) Read(watch);
+    });
+
+    private void Read(Watch watch)
+    {
+        _changes.Clear();
+        var state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
+        if (state == WatchState.Closed) return;
+        if (state == WatchState.Compacted)
+        {
+            Restart(watch);
+            return;
+        }
+
+        foreach (var change in _changes) Verify(change, watch);
+        if (FindUndelivered(watch.Next) is { } missed) throw CreateViolation($"missed {missed}, and continues at revision {watch.Next}");
+        _nextRevision = watch.Next;
+        if (state == WatchState.Behind) ReadLater(watch);
+        else if (_random.Below(2) == 0) Wait(watch);
+        else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
+    }
+
+    /// <summary>Waits for changes, or reads again if some have arrived since the last read.</summary>
+    private void Wait(Watch watch)
+    {
+        if (watch == _watch && !watch.TryWait()) ReadLater(watch);
+    }
+
+    private void Verify(KeyVersion change, Watch watch)
+    {
+        var expected = FindUndelivered(long.MaxValue);
+        var (value, previous) = (change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null, watch.GetPrevious(change));
+        var actual = new CommittedChange(
+            change.ModRevision, Encoding.UTF8.GetString(change.Key), value,
+            previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
+        if (actual != expected) throw CreateViolation($"got {actual}, expected {expected}");
+        _delivered++;
+        _cluster.Coverage.Watched++;
+    }
+
+    /// <summary>Recovers from a compaction by skipping the lost changes and watching again from the compacted revision.</summary>
+    private void Restart(Watch watch)
+    {
+        if (watch.Next >= watch.CompactedRevision)
+            throw CreateViolation($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
+        _nextRevision = watch.CompactedRevision;
+        while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _nextRevision) _delivered++;
+        _cluster.Coverage.WatchesCompacted++;
+        Connect();
+    }
+
+    /// <summary>Returns the next undelivered change in the range, if its revision is less than <paramref name="below"/>.</summary>
+    private CommittedChange? FindUndelivered(long below)
+    {
+        for (; _delivered < _committed.All.Count; _delivered++)
+        {
+            var change = _committed.All[_delivered];
+            if (change.Revision >= below) return null;
+            if (_options.Keys.Contains(Encoding.UTF8.GetBytes(change.Key))
+                && !(change.Value is null ? _options.SkipsDeletes : _options.SkipsPuts))
+            {
+                return change;
+            }
+        }
+
+        return null;
+    }
+
+    private GuaranteeViolationException CreateViolation(FormattableString description) => new(
+        "WatchesMissNothing",
+        FormattableString.Invariant($"a watch of {Encoding.UTF8.GetString(_options.Keys.Start.Span)} on {_node!.Name} ")
+            + FormattableString.Invariant(description));
+}

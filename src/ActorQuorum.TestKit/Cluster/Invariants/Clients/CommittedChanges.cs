@@ -1,0 +1,54 @@
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>A change that a watch must deliver. <c>Value</c> is null for a deletion, and <c>Previous</c> for a new key.</summary>
+internal sealed record CommittedChange(long Revision, string Key, string? Value, string? Previous);
+
+/// <summary>
+/// The changes that watches are expected to deliver. They are computed by comparing a store's contents before and after each
+/// committed entry. This keeps them independent of the revision history that watches read.
+/// </summary>
+internal sealed class CommittedChanges(CommittedIsDurable committed)
+{
+    private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });
+    private readonly KeyValueStore _store = new();
+    private readonly List<CommittedChange> _all = [];
+    private SortedDictionary<string, (long Revision, string Value)> _content = new(StringComparer.Ordinal);
+    private int _applied;
+
+    /// <summary>All changes so far, ordered by revision and then by key.</summary>
+    public IReadOnlyList<CommittedChange> All
+    {
+        get
+        {
+            for (; _applied < committed.Entries.Count; _applied++) Apply(committed.Entries[_applied].Entry);
+            return _all;
+        }
+    }
+
+    private void Apply(Entry entry)
+    {
+        var before = _store.Revision;
+        if (entry.Kind == EntryKind.Command) _store.Apply(entry.Index, entry.Payload);
+        if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
+        if (_store.Revision == before) return;
+        var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
+        foreach (var slot in _store.View.Index.Scan(s_all))
+            content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
+        foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
+        {
+            var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));
+            if (old != now) _all.Add(new(_store.Revision, key, now.Item2, old.Value));
+        }
+
+        _content = content;
+    }
+
+    private static string ToText(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
+}

@@ -1,0 +1,49 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>
+/// A leader logs an expiry or a remaining time only if the time of its current term justifies it. Time from an earlier term
+/// does not count, because another leader may have renewed the lease since. The rule holds even if no client did.
+/// </summary>
+internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : ClusterInvariant
+{
+    private readonly Dictionary<int, Leadership> _leaderships = [];
+
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        var core = node.Core;
+        if (core.Role != Role.Leader) return;
+        if (!_leaderships.TryGetValue(node.Number, out var leadership) || leadership.Term != core.Term)
+            _leaderships[node.Number] = leadership = new(core.Term, now);
+        if (input is not Propose { RequestId: < 0 } propose || ReadTimes(propose.Payload) is not { } times) return;
+        if (core.Log.LastIndex == core.Log.BaseIndex || !core.Log[core.Log.LastIndex].Payload.Equals(propose.Payload))
+        {
+            if (propose.OnlyInTerm != core.Term) coverage.StaleLeaseDecisions++;
+            return;
+        }
+
+        foreach (var (id, remainingMilliseconds) in times)
+        {
+            if (node.View.Index.Leases.Find(id) is not { } lease) continue;
+            var given = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
+            var elapsed = (now - leadership.Since).TotalMilliseconds;
+            Require(
+                remainingMilliseconds + elapsed >= given,
+                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {given} ms, but has led term {core.Term} for {elapsed:F0} ms");
+        }
+    }
+
+    /// <summary>Returns the times that a command leaves to its leases, or null if the command shortens no lease.</summary>
+    private static IEnumerable<LeaseTime>? ReadTimes(ReadOnlyMemory<byte> payload) =>
+        !Command.TryDecode(payload, out var kind, out var request) ? null
+        : kind == CommandKind.LeasesExpired && LeaseRequests.TryReadExpired(request, out var ids) ? ids.Select(id => new LeaseTime(id, 0))
+        : kind == CommandKind.LeaseTimes && LeaseRequests.TryReadTimes(request, out var times)
+            ? times.Where(time => time.RemainingMilliseconds > 0)
+            : null;
+
+    private sealed record Leadership(long Term, TimeSpan Since);
+}

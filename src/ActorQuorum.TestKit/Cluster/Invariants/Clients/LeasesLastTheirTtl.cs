@@ -1,0 +1,55 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
+using ActorQuorum.TestKit.Invariants;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>
+/// A lease does not expire until its TTL has elapsed since the last successful keep-alive was sent. The check allows for clocks
+/// that run fast by up to <see cref="MaxDriftPerMillion"/>.
+/// </summary>
+internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulation simulation, CoverageCounts coverage) : ClusterInvariant
+{
+    public const long MaxDriftPerMillion = 50_000;
+
+    private const long Million = 1_000_000;
+    private readonly Dictionary<long, TimeSpan> _lastsUntil = [];
+    private readonly Dictionary<long, TimeSpan> _expiredAt = [];
+    private int _checkedCount = committed.Entries.Count;
+
+    /// <summary>Records a renewal and returns the time until which the client can rely on the lease.</summary>
+    public TimeSpan RecordRenewal(long id, TimeSpan sentAt, long ttlSeconds)
+    {
+        var until = sentAt + (TimeSpan.FromSeconds(ttlSeconds) * Million / (Million + MaxDriftPerMillion));
+        if (until > _lastsUntil.GetValueOrDefault(id)) _lastsUntil[id] = until;
+        if (_expiredAt.TryGetValue(id, out var expiredAt)) Check(id, expiredAt);
+        return _lastsUntil[id];
+    }
+
+    public override void Changed(SimulatedNode node, CoreView before)
+    {
+        for (; _checkedCount < committed.Entries.Count; _checkedCount++)
+        {
+            var entry = committed.Entries[_checkedCount].Entry;
+            if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) continue;
+            if (kind != CommandKind.LeasesExpired || !LeaseRequests.TryReadExpired(request, out var ids)) continue;
+            foreach (var id in ids)
+            {
+                if (!_expiredAt.TryAdd(id, simulation.Now)) continue;
+                coverage.LeasesExpired++;
+                Check(id, simulation.Now);
+            }
+        }
+    }
+
+    private void Check(long id, TimeSpan expiredAt)
+    {
+        var until = _lastsUntil.GetValueOrDefault(id);
+        Require(
+            expiredAt >= until,
+            $"lease {id} expired at {expiredAt.TotalSeconds:F3} s, but a client can rely on it until {until.TotalSeconds:F3} s");
+    }
+}

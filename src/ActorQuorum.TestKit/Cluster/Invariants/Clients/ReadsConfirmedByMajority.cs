@@ -1,0 +1,99 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>
+/// Raft §8: a leader serves a read only after a majority of the voters has acknowledged a heartbeat sent after the read arrived.
+/// Joint consensus requires a majority of both the old and the new voters.
+/// </summary>
+internal sealed class ReadsConfirmedByMajority : ClusterInvariant
+{
+    private readonly SortedDictionary<int, Leadership> _leaderships = [];
+
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        if (node.Core.Role != Role.Leader) return;
+        switch (input)
+        {
+            case Read read:
+                var leadership = GetLeadership(node);
+                leadership.Reads[read.RequestId] = leadership.Round + 1;
+                break;
+            case Received(HeartbeatReply reply) when reply.Term == node.Core.Term:
+                GetLeadership(node).RecordReply(reply, reply.CanVote, reply.Round);
+                break;
+            case Received(AppendEntriesReply reply) when reply.Term == node.Core.Term:
+                GetLeadership(node).RecordReply(reply, reply.CanVote, round: 0);
+                break;
+        }
+    }
+
+    public override void TurnEnded(SimulatedNode node, Effects effects)
+    {
+        if (node.Core.Role != Role.Leader && effects.Reads.Count == 0) return;
+        var leadership = GetLeadership(node, keepsTerm: effects.Reads.Count > 0);
+        foreach (var message in effects.Messages)
+            if (message is Heartbeat heartbeat)
+                leadership.Round = Math.Max(leadership.Round, heartbeat.Round);
+        foreach (var ready in effects.Reads)
+            foreach (var request in ready.RequestIds)
+                if (leadership.Reads.Remove(request, out var round))
+                    Check(node, leadership, round);
+        leadership.LastIndex = node.Core.Log.LastIndex;
+    }
+
+    public override void Crashed(SimulatedNode node) => _leaderships.Remove(node.Number);
+
+    /// <summary>
+    /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn, a majority of either
+    /// configuration is enough, because the read may have been confirmed before or after the change.
+    /// </summary>
+    private void Check(SimulatedNode node, Leadership leadership, long round)
+    {
+        var (before, now) = (node.Core.MembershipAt(leadership.LastIndex), node.Core.Membership);
+        Require(
+            HasConfirmed(before) || HasConfirmed(now),
+            $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Describe(now)} answered round {round}");
+
+        bool HasConfirmed(Membership members) => Majority.IsReached(
+            members, id => id == node.Id || leadership.HasConfirmed(id, members.GetIncarnation(id), round));
+    }
+
+    /// <summary>
+    /// Returns the tracked state of a node's leadership. A leader can confirm reads and step down in the same turn, and
+    /// <paramref name="keepsTerm"/> attributes those reads to the old term.
+    /// </summary>
+    private Leadership GetLeadership(SimulatedNode node, bool keepsTerm = false)
+    {
+        if (_leaderships.TryGetValue(node.Number, out var known) && (keepsTerm || known.Term == node.Core.Term)) return known;
+        return _leaderships[node.Number] = new(node.Core.Term);
+    }
+
+    private sealed class Leadership(long term)
+    {
+        private readonly Dictionary<(MemberId Member, ulong Incarnation), (bool CanVote, long Round)> _answers = [];
+
+        public long Term => term;
+
+        public long Round { get; set; }
+
+        /// <summary>The last index after the previous turn.</summary>
+        public long LastIndex { get; set; }
+
+        public Dictionary<long, long> Reads { get; } = [];
+
+        /// <summary>
+        /// Records a reply. The heartbeat round and the right to vote are tracked separately, because a member with a new data
+        /// directory can acknowledge a round before it learns that it can vote.
+        /// </summary>
+        public void RecordReply(RaftMessage reply, bool canVote, long round)
+        {
+            var last = _answers.GetValueOrDefault((reply.From, reply.Incarnation));
+            _answers[(reply.From, reply.Incarnation)] = (last.CanVote || canVote, Math.Max(last.Round, round));
+        }
+
+        public bool HasConfirmed(MemberId member, ulong incarnation, long round) =>
+            _answers.TryGetValue((member, incarnation), out var last) && last.CanVote && last.Round >= round;
+    }
+}

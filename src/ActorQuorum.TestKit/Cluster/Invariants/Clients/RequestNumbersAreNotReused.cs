@@ -1,0 +1,34 @@
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>
+/// A restarted node does not forward a request under a number that its previous process used. Otherwise it could accept a late answer
+/// to the old request.
+/// </summary>
+internal sealed class RequestNumbersAreNotReused : ClusterInvariant
+{
+    private readonly Dictionary<int, HashSet<long>> _current = [];
+    private readonly Dictionary<int, HashSet<long>> _previous = [];
+
+    public void Sent(SimulatedNode node, PeerMessage message)
+    {
+        if (message is Forward forward) Check(node, forward.RequestId);
+        else if (message is RequestBatch batch)
+            foreach (var each in batch.Forwards)
+                Check(node, each.RequestId);
+    }
+
+    public override void Crashed(SimulatedNode node)
+    {
+        if (_current.Remove(node.Number, out var used)) _previous[node.Number] = used;
+    }
+
+    private void Check(SimulatedNode node, long number)
+    {
+        if (_previous.GetValueOrDefault(node.Number)?.Contains(number) == true)
+            Require(false, $"{node.Name} forwards request {number}, as its previous process did");
+        if (!_current.TryGetValue(node.Number, out var used)) _current[node.Number] = used = [];
+        used.Add(number);
+    }
+}

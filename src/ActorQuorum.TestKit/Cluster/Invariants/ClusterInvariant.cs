@@ -1,0 +1,57 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants;
+
+/// <summary>A condition that must be true at every step of a simulated cluster.</summary>
+internal abstract class ClusterInvariant
+{
+    /// <summary>
+    /// Called after a running node has changed. <paramref name="before"/> is the previous state, or all zero after a start.
+    /// </summary>
+    public virtual void Changed(SimulatedNode node, CoreView before)
+    {
+    }
+
+    /// <summary>Called after a core has handled an input, if <see cref="InvariantSet"/> lists this invariant as per-step.</summary>
+    public virtual void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+    }
+
+    /// <summary>
+    /// Called after a core has finished a batch of inputs, if <see cref="InvariantSet"/> lists this invariant as per-step.
+    /// </summary>
+    public virtual void TurnEnded(SimulatedNode node, Effects effects)
+    {
+    }
+
+    public virtual void Sent(SimulatedNode node, RaftMessage message)
+    {
+    }
+
+    /// <summary>
+    /// Called when a node starts with an existing disk. <paramref name="before"/> is the record of what was written to it.
+    /// </summary>
+    public virtual void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)
+    {
+    }
+
+    /// <summary>Called at every start of a node. <paramref name="recovered"/> is the content of its disk.</summary>
+    public virtual void Started(SimulatedNode node, DurableState recovered)
+    {
+    }
+
+    public virtual void Crashed(SimulatedNode node)
+    {
+    }
+
+    public virtual void Wiped(SimulatedNode node)
+    {
+    }
+
+    protected void Require(bool condition, FormattableString failureMessage)
+    {
+        if (!condition) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(failureMessage));
+    }
+}

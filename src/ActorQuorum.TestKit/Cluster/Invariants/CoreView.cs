@@ -1,0 +1,10 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants;
+
+/// <summary>The values of a core that invariants compare before and after a step.</summary>
+internal readonly record struct CoreView(Role Role, long Term, long LastIndex, long Generation, long CommitIndex, long AppliedIndex)
+{
+    public static CoreView Of(RaftCore core) =>
+        new(core.Role, core.Term, core.Log.LastIndex, core.Log.Generation, core.CommitIndex, core.AppliedIndex);
+}

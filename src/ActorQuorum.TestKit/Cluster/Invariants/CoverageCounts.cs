@@ -1,0 +1,193 @@
+using ActorQuorum.TestKit.Cluster.Invariants;
+
+namespace ActorQuorum.TestKit.Invariants;
+
+/// <summary>Counts the events in a run, so that tests can verify that cases such as log truncation were actually exercised.</summary>
+public record CoverageCounts
+{
+    /// <summary>How often a node became leader.</summary>
+    public long Elections { get; set; }
+
+    /// <summary>Elections that were won during joint consensus.</summary>
+    public long JointElections { get; set; }
+
+    /// <summary>How often a leader stepped down.</summary>
+    public long StepDowns { get; set; }
+
+    /// <summary>How often a log lost conflicting entries.</summary>
+    public long Truncations { get; set; }
+
+    /// <summary>The number of committed entries, summed over all nodes.</summary>
+    public long Commits { get; set; }
+
+    /// <summary>The number of times that a node crashed with unflushed entries.</summary>
+    public long CrashesMidWrite { get; set; }
+
+    /// <summary>Faults that were injected.</summary>
+    public long Faults { get; set; }
+
+    /// <summary>Partitions that ended.</summary>
+    public long PartitionsHealed { get; set; }
+
+    /// <summary>Graceful shutdowns.</summary>
+    public long CleanStops { get; set; }
+
+    /// <summary>Disks that were erased.</summary>
+    public long Wipes { get; set; }
+
+    /// <summary>The number of times that a node refused to start because its data was corrupted.</summary>
+    public long DamageRefused { get; set; }
+
+    /// <summary>The number of times that a node detected damage to its state and replaced the state.</summary>
+    public long Repairs { get; set; }
+
+    /// <summary>Bits that were flipped in a node's memory.</summary>
+    public long FlippedBits { get; set; }
+
+    /// <summary>Snapshots that were taken.</summary>
+    public long Snapshots { get; set; }
+
+    /// <summary>Snapshots that were received and installed.</summary>
+    public long Installs { get; set; }
+
+    /// <summary>The number of connections lost while a snapshot was being sent.</summary>
+    public long SnapshotsCut { get; set; }
+
+    /// <summary>Snapshot chunks that were damaged in transit.</summary>
+    public long ChunksDamaged { get; set; }
+
+    /// <summary>The number of snapshot chunks that the sender misread. Only the hash of the whole snapshot detects them.</summary>
+    public long ChunksMisread { get; set; }
+
+    /// <summary>How often a node became a single-node cluster.</summary>
+    public long Solos { get; set; }
+
+    /// <summary>The number of client operations answered by solo nodes.</summary>
+    public long AnsweredAlone { get; set; }
+
+    /// <summary>The number of data directories that were reset, including those of solo nodes.</summary>
+    public long Resets { get; set; }
+
+    /// <summary>The number of configurations that a leader appended.</summary>
+    public long Changes { get; set; }
+
+    /// <summary>The number of committed joint configurations, one for each change to the set of voters.</summary>
+    public long JointChanges { get; set; }
+
+    /// <summary>The number of nodes that joined with an empty disk.</summary>
+    public long Joins { get; set; }
+
+    /// <summary>The number of times that a newer or an older release was installed on a node.</summary>
+    internal long Installations { get; set; }
+
+    /// <summary>The number of times that a node stopped, or did not start, because its release was too old.</summary>
+    internal long TooOld { get; set; }
+
+    /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
+    internal long UpgradesNeeded { get; set; }
+
+    /// <summary>The number of restarts from an older copy of a data directory.</summary>
+    internal long OldCopies { get; set; }
+
+    /// <summary>The number of times that a node waited for its disk long enough to report it.</summary>
+    internal long HungDisks { get; set; }
+
+    /// <summary>The number of backups that were restored.</summary>
+    internal long Restores { get; set; }
+
+    /// <summary>The number of snapshots that arrived although the follower did not need them.</summary>
+    internal long UnneededSnapshots { get; set; }
+
+    /// <summary>The number of times that a disk acknowledged entries after they had been replaced.</summary>
+    internal long LateAcknowledgements { get; set; }
+
+    /// <summary>The number of expiries and remaining times that reached the core in a later term of the same leader.</summary>
+    internal long StaleLeaseDecisions { get; set; }
+
+    /// <summary>Client operations that got an answer.</summary>
+    public long Answered { get; set; }
+
+    /// <summary>The number of client operations answered by nodes that joined later.</summary>
+    public long AnsweredByNewcomers { get; set; }
+
+    /// <summary>The number of client operations with an unknown outcome.</summary>
+    public long Unknown { get; set; }
+
+    /// <summary>Leases that were granted.</summary>
+    public long LeasesGranted { get; set; }
+
+    /// <summary>Lease renewals.</summary>
+    public long KeepAlives { get; set; }
+
+    /// <summary>Leases that were not renewed in time.</summary>
+    public long LeasesExpired { get; set; }
+
+    /// <summary>How often a client acquired a lock.</summary>
+    public long LocksTaken { get; set; }
+
+    /// <summary>Watches that were started.</summary>
+    public long Watches { get; set; }
+
+    /// <summary>Changes that watches received.</summary>
+    public long Watched { get; set; }
+
+    /// <summary>The number of watches that were cancelled by a compaction.</summary>
+    public long WatchesCompacted { get; set; }
+
+    /// <summary>Adds the counts of another run.</summary>
+    public void Add(CoverageCounts other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        Elections += other.Elections;
+        JointElections += other.JointElections;
+        StepDowns += other.StepDowns;
+        Truncations += other.Truncations;
+        Commits += other.Commits;
+        CrashesMidWrite += other.CrashesMidWrite;
+        Faults += other.Faults;
+        PartitionsHealed += other.PartitionsHealed;
+        CleanStops += other.CleanStops;
+        Wipes += other.Wipes;
+        DamageRefused += other.DamageRefused;
+        Repairs += other.Repairs;
+        FlippedBits += other.FlippedBits;
+        Snapshots += other.Snapshots;
+        Installs += other.Installs;
+        SnapshotsCut += other.SnapshotsCut;
+        ChunksDamaged += other.ChunksDamaged;
+        ChunksMisread += other.ChunksMisread;
+        Solos += other.Solos;
+        AnsweredAlone += other.AnsweredAlone;
+        Resets += other.Resets;
+        Changes += other.Changes;
+        JointChanges += other.JointChanges;
+        Joins += other.Joins;
+        Installations += other.Installations;
+        TooOld += other.TooOld;
+        UpgradesNeeded += other.UpgradesNeeded;
+        OldCopies += other.OldCopies;
+        HungDisks += other.HungDisks;
+        Restores += other.Restores;
+        UnneededSnapshots += other.UnneededSnapshots;
+        LateAcknowledgements += other.LateAcknowledgements;
+        StaleLeaseDecisions += other.StaleLeaseDecisions;
+        Answered += other.Answered;
+        AnsweredByNewcomers += other.AnsweredByNewcomers;
+        Unknown += other.Unknown;
+        LeasesGranted += other.LeasesGranted;
+        KeepAlives += other.KeepAlives;
+        LeasesExpired += other.LeasesExpired;
+        LocksTaken += other.LocksTaken;
+        Watches += other.Watches;
+        Watched += other.Watched;
+        WatchesCompacted += other.WatchesCompacted;
+    }
+
+    internal void Changed(CoreView before, CoreView now)
+    {
+        if (now.Role == Role.Leader && before.Role != Role.Leader) Elections++;
+        if (before.Role == Role.Leader && now.Role != Role.Leader) StepDowns++;
+        if (now.Generation > before.Generation) Truncations += now.Generation - before.Generation;
+        if (now.CommitIndex > before.CommitIndex) Commits += now.CommitIndex - before.CommitIndex;
+    }
+}

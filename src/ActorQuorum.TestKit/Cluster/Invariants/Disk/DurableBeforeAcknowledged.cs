@@ -1,0 +1,37 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
+
+/// <summary>
+/// A message is sent only after the data that it depends on is durable. This uses the simulator's own record of the disk.
+/// </summary>
+internal sealed class DurableBeforeAcknowledged : ClusterInvariant
+{
+    public override void Sent(SimulatedNode node, RaftMessage message)
+    {
+        var disk = node.RecordedLog!;
+        Require(
+            message.Term <= disk.State.Term,
+            $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
+        switch (message)
+        {
+            // Replies from an older term are not checked, because a later write in the same batch may have truncated the
+            // acknowledged entries. This is safe because the node's vote in the newer term took those entries into account.
+            case AppendEntriesReply { IsSuccess: true } reply when reply.Term == disk.State.Term:
+                Require(
+                    reply.MatchIndex <= node.DurableIndex,
+                    $"{node.Name} acknowledges {reply.MatchIndex}, but its disk ends at entry {node.DurableIndex}");
+                break;
+            case RequestVoteReply { IsGranted: true, IsPreVote: false } reply when reply.Term == disk.State.Term:
+                Require(
+                    disk.State.Vote == reply.To,
+                    $"{node.Name} votes for {reply.To} in term {reply.Term}, but the vote on its disk is for {disk.State.Vote}");
+                break;
+            case RequestVote { IsPreVote: false } request when request.Term == disk.State.Term:
+                Require(
+                    disk.State.Vote == node.Id,
+                    $"{node.Name} asks for votes in term {request.Term}, but the vote on its disk is for {disk.State.Vote}");
+                break;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
+
+/// <summary>A node whose disk has left a write unanswered for six election timeouts reports trouble. Pauses do not count.</summary>
+internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvariant
+{
+    private const int MaxTimeouts = 6;
+
+    private readonly Dictionary<int, Wait> _waits = [];
+
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        if (input is not (Tick or Persisted) || !_waits.TryGetValue(node.Number, out var wait)) return;
+        if (input is Persisted persisted)
+        {
+            if (wait.Duration > node.ElectionTimeout * MaxTimeouts) coverage.HungDisks++;
+            (wait.Answered, wait.Duration, wait.LastTick) = (persisted.Sequence, TimeSpan.Zero, null);
+        }
+        else if (wait.Requested > wait.Answered)
+        {
+            if (now - wait.LastTick is { } gap && gap <= node.ElectionTimeout / 2) wait.Duration += gap;
+            wait.LastTick = now;
+            if (wait.Duration > node.ElectionTimeout * MaxTimeouts && node.Core.Trouble == MemberTrouble.None)
+                Require(false, $"{node.Name} reports no trouble after waiting {wait.Duration.TotalSeconds:F3} s for its disk");
+        }
+    }
+
+    public override void TurnEnded(SimulatedNode node, Effects effects)
+    {
+        if (effects.Persist is not { } persist) return;
+        if (!_waits.TryGetValue(node.Number, out var wait)) _waits[node.Number] = wait = new();
+        wait.Requested = persist.Sequence;
+    }
+
+    public override void Crashed(SimulatedNode node) => _waits.Remove(node.Number);
+
+    private sealed class Wait
+    {
+        public long Requested { get; set; }
+
+        public long Answered { get; set; }
+
+        public TimeSpan Duration { get; set; }
+
+        public TimeSpan? LastTick { get; set; }
+    }
+}

@@ -1,0 +1,27 @@
+using ActorQuorum.Core.Raft.Log;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
+
+/// <summary>
+/// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation
+/// (data directory id), so the cluster knows to disregard the node's earlier votes and acknowledgements. Only a wrong clock can make the
+/// incarnation lower.
+/// </summary>
+internal sealed class LostDiskStartsEmpty : ClusterInvariant
+{
+    private readonly SortedDictionary<int, ulong> _lostIncarnations = [];
+
+    public override void Wiped(SimulatedNode node) => _lostIncarnations[node.Number] = node.Incarnation;
+
+    public override void Started(SimulatedNode node, DurableState recovered)
+    {
+        if (!_lostIncarnations.Remove(node.Number, out var before) || node.IsOnOldCopy) return;
+        Require(
+            node.Incarnation > before || (node.Incarnation < before && node.Machine.HasChangedWallClock),
+            $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
+        var (state, last) = (recovered.State, Math.Max(recovered.Snapshot.Index, recovered.Base.Index + recovered.Entries.Count));
+        Require(
+            state.Term == 0 && state.Vote.IsNone && !state.Proven && last == 0,
+            $"{node.Name} lost its disk, but starts with term {state.Term}, vote {state.Vote}, proven {state.Proven} and {last} entries");
+    }
+}

@@ -1,0 +1,40 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
+
+/// <summary>
+/// Raft §5.2: a leader has received the votes of a majority in its term. Its own vote counts only after it is durable. In a joint
+/// configuration, it needs a majority of both the old and the new voters (§6). A vote counts only if it came from the data
+/// directory that the leader's configuration names.
+/// </summary>
+internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvariant
+{
+    private readonly SortedDictionary<(long Term, MemberId Candidate), SortedSet<(MemberId, ulong)>> _granted = [];
+
+    public override void Sent(SimulatedNode node, RaftMessage message)
+    {
+        if (message is RequestVoteReply { IsGranted: true, IsPreVote: false } grant)
+            GetVoters(grant.RequestTerm, grant.To).Add((grant.From, node.Incarnation));
+    }
+
+    public override void Changed(SimulatedNode node, CoreView before)
+    {
+        var (role, term) = (node.Core.Role, node.Core.Term);
+        if (role != Role.Leader || (before.Role == role && before.Term == term)) return;
+        var voters = GetVoters(term, node.Id);
+        var disk = node.RecordedLog!.State;
+        if (disk.Term == term && disk.Vote == node.Id) voters.Add((node.Id, node.Incarnation));
+        var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
+        if (membership.IsJoint) coverage.JointElections++;
+        Require(
+            Majority.IsReached(membership, id => voters.Contains((id, membership.GetIncarnation(id)))),
+            $"{node.Name} leads term {term} with only {voters.Count} votes of {Majority.Describe(membership)}");
+    }
+
+    private SortedSet<(MemberId, ulong)> GetVoters(long term, MemberId candidate)
+    {
+        if (!_granted.TryGetValue((term, candidate), out var voters)) _granted.Add((term, candidate), voters = []);
+        return voters;
+    }
+}

@@ -1,0 +1,18 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
+
+/// <summary>
+/// Raft §5.1: a node that gets an answer with a higher term adopts that term, so a leader steps down. Only answers from removed members are
+/// ignored (dissertation §4.2.3).
+/// </summary>
+internal sealed class HigherTermIsAdopted : ClusterInvariant
+{
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        if (input is not Received(AppendEntriesReply or HeartbeatReply or RequestVoteReply) received) return;
+        var (core, reply) = (node.Core, received.Message);
+        if (reply.Term <= core.Term || core.Membership.Find(reply.From) is null) return;
+        Require(false, $"{node.Name} stays in term {core.Term} as {core.Role} after a reply of {reply.From} in term {reply.Term}");
+    }
+}

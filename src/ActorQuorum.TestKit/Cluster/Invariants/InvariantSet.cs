@@ -1,0 +1,137 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Cluster.Invariants.Disk;
+using ActorQuorum.TestKit.Cluster.Invariants.Elections;
+using ActorQuorum.TestKit.Cluster.Invariants.Members;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
+using ActorQuorum.TestKit.Cluster.Recording;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Invariants;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants;
+
+/// <summary>All invariants of one cluster. They are called at every step, and check only what changed.</summary>
+internal sealed class InvariantSet
+{
+    private readonly Simulation _simulation;
+    private readonly List<ClusterInvariant> _all;
+    private readonly RequestNumbersAreNotReused _requestNumbers = new();
+
+    /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
+    private readonly List<ClusterInvariant> _perStep;
+    private readonly SortedDictionary<int, CoreView> _lastViews = [];
+
+    /// <summary>
+    /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a solo cluster,
+    /// <paramref name="history"/> contains the inherited entries, starting at index 1.
+    /// </summary>
+    public InvariantSet(
+        Simulation simulation, IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)>? history = null)
+    {
+        _simulation = simulation;
+        Committed = new(nodes, history ?? []);
+        _perStep =
+        [
+            new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
+            new OneVotePerMember(), new DurableIndexIsOnDisk(Coverage), new HungDiskIsReported(Coverage), new FollowerTrustsOnlyItsLeader(),
+            new OnlyNeededSnapshotsAreInstalled(Coverage), new LeaseDecisionsStayInTheirTerm(Coverage),
+        ];
+        _all =
+        [
+            new ElectionSafety(), new ElectedByMajority(Coverage), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),
+            new LogMatching(), Committed, new LeaderCompleteness(Committed), new StateMachineSafety(Committed),
+            new DurableBeforeAcknowledged(), new CommitNeedsCurrentTerm(), new DurableStateSurvivesCrash(),
+            new UnknownDirectoryHasNoVote(), new NoMessageStorm(simulation), new IndexesNeverFall(), Failures,
+            Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
+            new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
+            Leases = new(Committed, simulation, Coverage),
+            Features = new(nodes, Committed, Coverage), _requestNumbers,
+            .. _perStep,
+        ];
+    }
+
+    public CommittedIsDurable Committed { get; }
+
+    public NoUnexpectedStop Failures { get; } = new();
+
+    public SnapshotEqualsLog Snapshots { get; }
+
+    public LeasesLastTheirTtl Leases { get; }
+
+    public FeaturesWaitForAll Features { get; }
+
+    public CoverageCounts Coverage { get; } = new();
+
+    public RunRecorder? Recorder { get; set; }
+
+    /// <summary>
+    /// Called when a follower has received a joint configuration. The callback must not change a node during the current step.
+    /// </summary>
+    public Action? JointConfigurationReceived { get; set; }
+
+    public void Add(ClusterInvariant invariant) => _all.Add(invariant);
+
+    public void Stepped(SimulatedNode node)
+    {
+        Recorder?.Stepped(node);
+        Failures.Check(node);
+        if (node.Failure is ReleaseTooOldException) Features.FoundTooOld(node, node.Release);
+        if (!node.IsRunning) return;
+        Snapshots.CheckNewSnapshot(node);
+        var before = _lastViews.GetValueOrDefault(node.Number);
+        var now = CoreView.Of(node.Core);
+        if (now == before) return;
+        _lastViews[node.Number] = now;
+        _simulation.Trace.Add(
+            _simulation.Now, TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
+        Coverage.Changed(before, now);
+        foreach (var invariant in _all) invariant.Changed(node, before);
+    }
+
+    public void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        foreach (var invariant in _perStep) invariant.Handled(node, now, input);
+    }
+
+    public void TurnEnded(SimulatedNode node, Effects effects)
+    {
+        Recorder?.TurnEnded(node, effects);
+        foreach (var invariant in _perStep) invariant.TurnEnded(node, effects);
+        if (effects.Configuration is { Latest.IsJoint: true } && node.Core.Role != Role.Leader) JointConfigurationReceived?.Invoke();
+    }
+
+    public void Sent(SimulatedNode node, PeerMessage message)
+    {
+        _requestNumbers.Sent(node, message);
+        if (message is not Consensus(var raft)) return;
+        foreach (var invariant in _all) invariant.Sent(node, raft);
+    }
+
+    /// <summary>Called when a node starts with an existing disk.</summary>
+    public void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)
+    {
+        foreach (var invariant in _all) invariant.Recovered(node, before, recovered);
+    }
+
+    public void Started(SimulatedNode node, DurableState recovered)
+    {
+        Recorder?.Started(node);
+        foreach (var invariant in _all) invariant.Started(node, recovered);
+    }
+
+    public void Crashed(SimulatedNode node)
+    {
+        Recorder?.Stopped(node);
+        _lastViews.Remove(node.Number);
+        foreach (var invariant in _all) invariant.Crashed(node);
+    }
+
+    public void Wiped(SimulatedNode node)
+    {
+        foreach (var invariant in _all) invariant.Wiped(node);
+    }
+}

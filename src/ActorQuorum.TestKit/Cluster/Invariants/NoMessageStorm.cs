@@ -1,0 +1,22 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants;
+
+/// <summary>Limits the number of messages per second, to detect nodes that are stuck replying to each other.</summary>
+internal sealed class NoMessageStorm(Simulation simulation) : ClusterInvariant
+{
+    private const int MaxMessagesPerSecond = 50_000;
+    private long _second;
+    private int _messages;
+
+    public override void Sent(SimulatedNode node, RaftMessage message)
+    {
+        var second = simulation.Now.Ticks / TimeSpan.TicksPerSecond;
+        if (second != _second) (_second, _messages) = (second, 0);
+        _messages++;
+        Require(
+            _messages <= MaxMessagesPerSecond,
+            $"more than {MaxMessagesPerSecond} messages in one virtual second; the last was {message.GetType().Name} from {node.Name}");
+    }
+}

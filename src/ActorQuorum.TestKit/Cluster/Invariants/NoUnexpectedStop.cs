@@ -1,0 +1,15 @@
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants;
+
+/// <summary>A node stops itself only because of a disk error, a missing processor or an old release. Any other reason is a bug.</summary>
+internal sealed class NoUnexpectedStop : ClusterInvariant
+{
+    public void Check(SimulatedNode node)
+    {
+        if (node.Failure is SharingViolationException or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
+            Require(false, $"{node.Name} stopped itself: {node.Failure}");
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
+
+/// <summary>
+/// A newly committed entry is durable on a majority of disks, or on both majorities in a joint configuration. The check uses the
+/// simulator's own record of the disks. A lost disk still counts until its node can vote again, because the node may have
+/// acknowledged the entry before it lost the disk.
+/// </summary>
+internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)> history)
+    : ClusterInvariant
+{
+    private readonly List<(Entry Entry, long InTerm)> _committed = [.. history];
+    private readonly SortedDictionary<int, RecordedLog> _lostDisks = [];
+
+    /// <summary>All entries ever committed, from index 1, with the term in which each was committed.</summary>
+    public IReadOnlyList<(Entry Entry, long InTerm)> Entries => _committed;
+
+    public override void Changed(SimulatedNode node, CoreView before)
+    {
+        while (_committed.Count < node.Core.CommitIndex)
+        {
+            Require(
+                node.Core.Log.FirstIndex <= _committed.Count + 1,
+                $"{node.Name} has a snapshot up to entry {node.Core.Log.BaseIndex}, but only {_committed.Count} entries are committed");
+            var entry = node.Core.Log[_committed.Count + 1];
+            SortedSet<MemberId> holders = [.. nodes.Where(other => Holds(other, entry)).Select(other => other.Id)];
+
+            // Use the configuration from before this step, because this commit may have made the leader append a new configuration.
+            var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
+
+            // Once a joint configuration is committed, later entries need a majority of only the new configuration.
+            if (membership.IsJoint && ReferenceEquals(membership, node.Core.MembershipAt(_committed.Count)))
+                membership = node.Core.Membership;
+            Require(
+                Majority.IsReached(membership, holders.Contains),
+                $"{node.Name} commits entry {entry.Index} with {holders.Count} copies, not a majority of {Majority.Describe(membership)}");
+            _committed.Add((entry, node.Core.Term));
+        }
+    }
+
+    public override void Wiped(SimulatedNode node)
+    {
+        if (node.RecordedLog is { } disk && !node.HasForgottenEntries) _lostDisks[node.Number] = disk;
+    }
+
+    private bool Holds(SimulatedNode node, Entry entry)
+    {
+        if (node.RecordedLog?.Contains(entry.Index, entry.Term) == true) return true;
+        var canVote = node.RecordedLog?.State.Proven == true && !node.IsOnOldCopy;
+        return !canVote && _lostDisks.TryGetValue(node.Number, out var disk) && disk.Contains(entry.Index, entry.Term);
+    }
+}

@@ -1,0 +1,28 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
+
+/// <summary>
+/// Raft §5.3: a follower considers an uncommitted entry verified only if the leader of its current term has sent that entry or a later one.
+/// Entries from an earlier leader do not count.
+/// </summary>
+internal sealed class FollowerTrustsOnlyItsLeader : ClusterInvariant
+{
+    private readonly Dictionary<int, (long Term, long Index)> _verified = [];
+
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        if (input is not (Received(AppendEntries or Heartbeat) or SnapshotArrived or SnapshotInstalled)) return;
+        var core = node.Core;
+        var verified = _verified.GetValueOrDefault(node.Number) is var known && known.Term == core.Term ? known.Index : 0;
+        if (input is Received(AppendEntries append) && append.Term == core.Term
+            && core.Log.Matches(append.PreviousIndex, append.PreviousTerm))
+            verified = Math.Max(verified, append.PreviousIndex + append.Entries.Length);
+        _verified[node.Number] = (core.Term, verified);
+        if (core.Role != Role.Follower || core.Leader.IsNone || core.VerifiedIndex <= core.CommitIndex) return;
+        if (core.VerifiedIndex > Math.Min(verified, core.Log.LastIndex))
+            Require(false, $"{node.Name} trusts entry {core.VerifiedIndex}, but the leader of term {core.Term} verified only {verified}");
+    }
+
+    public override void Crashed(SimulatedNode node) => _verified.Remove(node.Number);
+}

@@ -1,0 +1,31 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
+
+/// <summary>
+/// Raft figure 13: a follower installs a snapshot only if the leader of its term sent it, and only if its log lacks the snapshot's last
+/// entry. Otherwise it could discard entries that it has acknowledged.
+/// </summary>
+internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) : ClusterInvariant
+{
+    private readonly SortedSet<int> _receivedUnneeded = [];
+
+    public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
+    {
+        if (input is not SnapshotArrived(_, var term, var snapshot)) return;
+        var log = node.Core.Log;
+        var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
+        if (!hasEntry && term >= node.Core.Term) return;
+        coverage.UnneededSnapshots++;
+        _receivedUnneeded.Add(node.Number);
+    }
+
+    public override void TurnEnded(SimulatedNode node, Effects effects)
+    {
+        if (_receivedUnneeded.Count > 0 && _receivedUnneeded.Remove(node.Number) && effects.InstallSnapshot is { } snapshot)
+            Require(false, $"{node.Name} installs a snapshot up to entry {snapshot.Index} that it does not need");
+    }
+
+    public override void Crashed(SimulatedNode node) => _receivedUnneeded.Remove(node.Number);
+}

@@ -1,0 +1,118 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
+
+/// <summary>
+/// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store built
+/// by replaying the committed entries. The snapshot's configuration, including any outgoing voters, must also match the log.
+/// </summary>
+internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
+{
+    private readonly SortedDictionary<int, string> _seen = [];
+    private readonly SortedDictionary<long, ExpectedState> _expected = [];
+    private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// The last index that a solo node inherited. A snapshot at this index contains the single-node configuration, which is not in
+    /// the log, so its metadata is not checked.
+    /// </summary>
+    private readonly long _inheritedIndex = committed.Entries.Count;
+
+    private KeyValueStore _model = new();
+    private SnapshotMetadata _metadata = SnapshotMetadata.None;
+
+    public void CheckNewSnapshot(SimulatedNode node)
+    {
+        if (node.Snapshot is not { } snapshot || _seen.GetValueOrDefault(node.Number) == snapshot.Path) return;
+        _seen[node.Number] = snapshot.Path;
+        coverage.Snapshots++;
+        Check(node, snapshot);
+    }
+
+    public override void Changed(SimulatedNode node, CoreView before)
+    {
+        // If the log now starts after its previous end, a snapshot from the leader has replaced it. Right after a restart, the
+        // snapshot may be an old one, so it is not counted.
+        if (before != default && node.Core.Log.BaseIndex > before.LastIndex) coverage.Installs++;
+    }
+
+    public override void Wiped(SimulatedNode node) => _seen.Remove(node.Number);
+
+    /// <summary>
+    /// Replays the committed entries up to an index with the node's processors, and returns a hash of the resulting state.
+    /// </summary>
+    public string DigestAt(SimulatedNode node, long index)
+    {
+        AddProcessors(node.Builder);
+        return ExpectedAt(index).Digest;
+    }
+
+    private void Check(SimulatedNode node, SnapshotFile snapshot)
+    {
+        var metadata = snapshot.Header.Metadata;
+        Require(
+            metadata.Index <= committed.Entries.Count,
+            $"{node.Name} has a snapshot up to entry {metadata.Index}, but the last committed entry is {committed.Entries.Count}");
+        var term = committed.Entries[(int)metadata.Index - 1].Entry.Term;
+        Require(
+            metadata.Term == term,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed term is {term}");
+        var restored = new KeyValueStore();
+        using (var reader = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: true))
+        {
+            var restore = restored.BeginRestore();
+            restore.Read(reader);
+            reader.Finish();
+            restore.Install();
+            DamagedValue.Repair(restored);
+        }
+
+        AddProcessors(node.Builder);
+        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Compute(restored.View));
+        Require(
+            digest == expected.Digest,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
+        if (metadata.Index <= _inheritedIndex) return;
+        var actual = Convert.ToHexString(metadata.Encode());
+        Require(
+            actual == expected.Metadata,
+            $"{node.Name} has a snapshot up to entry {metadata.Index} with metadata {actual}, but the log gives {expected.Metadata}");
+    }
+
+    /// <summary>
+    /// Adds a node's processors to the model. A node can apply every entry that its snapshot covers, so the processors of all
+    /// nodes with snapshots suffice to replay the log.
+    /// </summary>
+    private void AddProcessors(QuorumBuilder builder)
+    {
+        var hasAdded = false;
+        foreach (var (name, handler) in builder.Processors) hasAdded |= _processors.TryAdd(name, handler);
+        if (hasAdded) ResetModel();
+    }
+
+    private void ResetModel() => (_model, _metadata) = (new(processors: new(_processors)), SnapshotMetadata.None);
+
+    private ExpectedState ExpectedAt(long index)
+    {
+        if (_expected.TryGetValue(index, out var known)) return known;
+
+        // Nodes take snapshots at similar indexes, so the model rarely has to start over.
+        if (index < _metadata.Index) ResetModel();
+        while (_metadata.Index < index)
+        {
+            var (entry, _) = committed.Entries[(int)_metadata.Index];
+            if (entry.Kind == EntryKind.Command) _model.Apply(entry.Index, entry.Payload);
+            if (entry.Kind == EntryKind.FeatureLevel) _model.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
+            _metadata = _metadata.After([entry]);
+        }
+
+        return _expected[index] = new(ContentDigest.Compute(_model.View), Convert.ToHexString(_metadata.Encode()));
+    }
+
+    private readonly record struct ExpectedState(string Digest, string Metadata);
+}

@@ -1,0 +1,75 @@
+using ActorQuorum.Actors;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Cluster.Invariants;
+using ActorQuorum.TestKit.Cluster.Invariants.Members;
+using ActorQuorum.TestKit.Processes;
+using Akka.Actor;
+
+namespace ActorQuorum.TestKit.Cluster.Network;
+
+/// <summary>
+/// A running node on the <see cref="SimulatedNetwork"/>. <paramref name="cluster"/> identifies the cluster that the node really
+/// belongs to, regardless of what its messages claim.
+/// </summary>
+internal sealed class NetworkEndpoint(
+    long number, PeerOptions identity, NodeContext actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
+{
+    private readonly Dictionary<NetworkEndpoint, bool> _admitted = [];
+
+    public string Name => identity.Contact.Name;
+
+    public long Number => number;
+
+    public PeerOptions Identity => identity;
+
+    public Func<MemberId, bool> IsPeer => isPeer;
+
+    public SimulatedProcess Process => process;
+
+    private InvariantSet Cluster => cluster;
+
+    public MessageHeader HeaderTo(MemberId member) => identity.CreateHeader(member);
+
+    /// <summary>The feature level that each member supports, according to its last message since its connection was lost.</summary>
+    public Dictionary<MemberId, int> SupportedLevels { get; } = [];
+
+    /// <summary>Sends a message to the actor that handles its type, as in production.</summary>
+    public void Deliver(MemberId from, PeerMessage message)
+    {
+        var actor = PeerRouting.ActorFor(message) switch
+        {
+            PeerRouting.Election => actors.Election,
+            PeerRouting.Snapshots => actors.Snapshots,
+            _ => actors.Node,
+        };
+        actor.Tell(PeerRouting.ToActorMessage(from, message));
+    }
+
+    public void NotifyPeerLost(MemberId peer)
+    {
+        SupportedLevels.Remove(peer);
+        actors.Node.Tell(new PeerLost(peer));
+    }
+
+    /// <summary>Records the sender's level, and returns whether the real <see cref="PeerGate"/> accepts its release.</summary>
+    public bool AcceptsRelease(in MessageHeader header)
+    {
+        SupportedLevels[header.From] = header.SupportedLevel;
+        return PeerGate.ValidateRelease(identity, header) is null;
+    }
+
+    /// <summary>
+    /// Returns whether the real <see cref="PeerGate"/> accepts the sender's identity. The result is cached, because an identity is
+    /// fixed for the life of a process. Membership can change at any time, so <see cref="IsPeer"/> checks it separately.
+    /// </summary>
+    public bool Admits(NetworkEndpoint caller)
+    {
+        if (_admitted.TryGetValue(caller, out var known)) return known;
+        var isAdmitted = PeerGate.ValidateIdentity(identity, caller.HeaderTo(identity.Self)) is null;
+        if (isAdmitted && caller.Cluster != Cluster)
+            throw new GuaranteeViolationException(
+                nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");
+        return _admitted[caller] = isAdmitted;
+    }
+}

@@ -1,0 +1,91 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Network;
+
+/// <content>Snapshot transfers, whose chunks can be lost, damaged or misread.</content>
+internal sealed partial class SimulatedNetwork
+{
+    /// <summary>
+    /// The bandwidth for snapshot chunks: 100 Mbit/s. All other messages are small, so their transmission time is ignored.
+    /// </summary>
+    private const double BytesPerMillisecond = 12_500;
+
+    /// <summary>How often each link has lost its connection.</summary>
+    private readonly Dictionary<(MemberId From, MemberId To), int> _cutConnections = [];
+
+    /// <summary>The rate at which snapshot messages break their connection. All snapshot messages in flight are then lost.</summary>
+    public int SnapshotCutPerThousand { get; set; }
+
+    public int DamagedPerThousand { get; set; }
+
+    /// <summary>
+    /// The rate at which the sender misreads a chunk. The chunk's checksum then matches, but the snapshot's hash does not.
+    /// </summary>
+    public int MisreadPerThousand { get; set; }
+
+    /// <summary>Sends a message of a snapshot transfer. A chunk takes time, and delays all later messages.</summary>
+    private bool SendSnapshot(NetworkEndpoint source, NetworkEndpoint target, SnapshotMessage message)
+    {
+        var link = (From: source.Identity.Self, To: target.Identity.Self);
+        var connection = _cutConnections.GetValueOrDefault(link);
+        if (Chance(SnapshotCutPerThousand))
+        {
+            _cutConnections[link] = connection + 1;
+            coverage.SnapshotsCut++;
+            Recorder?.Sent(link.From, link.To, message, delay: null);
+            return true;
+        }
+
+        if (IsCut(link.From, link.To) || Chance(LostPerThousand))
+        {
+            Recorder?.Sent(link.From, link.To, message, delay: null);
+            return true;
+        }
+
+        var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
+        var transmission = TimeSpan.FromMilliseconds(
+            message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
+        var delay = _links.RandomDelay(link.From, link.To, transmission: transmission);
+        var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
+        var header = source.HeaderTo(link.To);
+        target.Process.After(delay, () =>
+        {
+            var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From)
+                || !target.AcceptsRelease(header);
+            Recorder?.Arrived(sent, isLost);
+            if (isLost) return;
+            target.Process.Trace(TraceKind.Delivery, source.Number);
+            target.Deliver(link.From, outgoing);
+        });
+        return true;
+    }
+
+    private SnapshotChunk MaybeCorrupt(SnapshotChunk chunk)
+    {
+        if (Chance(DamagedPerThousand)) return Damage(chunk);
+        return Chance(MisreadPerThousand) ? Misread(chunk) : chunk;
+    }
+
+    /// <summary>Flips one bit before the checksum is computed.</summary>
+    private SnapshotChunk Misread(SnapshotChunk chunk)
+    {
+        coverage.ChunksMisread++;
+        var at = simulation.Random.Below(chunk.Bytes.Length * 8L);
+        var bytes = chunk.Bytes.ToArray();
+        bytes[at / 8] ^= (byte)(1 << (int)(at % 8));
+        return chunk with { Bytes = bytes, Crc = SnapshotChunks.ComputeCrc(chunk.Offset, bytes) };
+    }
+
+    /// <summary>Flips one bit in the data or in its checksum.</summary>
+    private SnapshotChunk Damage(SnapshotChunk chunk)
+    {
+        coverage.ChunksDamaged++;
+        var at = simulation.Random.Below((chunk.Bytes.Length + sizeof(uint)) * 8L);
+        if (at < sizeof(uint) * 8) return chunk with { Crc = chunk.Crc ^ (1U << (int)at) };
+        var bytes = chunk.Bytes.ToArray();
+        bytes[(at / 8) - sizeof(uint)] ^= (byte)(1 << (int)(at % 8));
+        return chunk with { Bytes = bytes };
+    }
+}

@@ -1,0 +1,154 @@
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Cluster.Recording;
+using ActorQuorum.TestKit.Invariants;
+using ActorQuorum.TestKit.Network;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Network;
+
+/// <summary>
+/// Delivers messages between simulated nodes with random latencies. Links preserve message order unless a fault is injected.
+/// </summary>
+internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts coverage)
+{
+    private static readonly TimeSpan MaxReorderDelay = TimeSpan.FromSeconds(1);
+    private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
+    private readonly Links<MemberId> _links = new(simulation);
+
+    /// <summary>Whether messages are encoded and decoded as in production. Encoding is slow, so only some seeds use it.</summary>
+    public bool EncodesMessages { get; set; }
+
+    public TimeSpan MinLatency => _links.MinLatency;
+
+    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
+    public TimeSpan MaxLatency
+    {
+        get => _links.MaxLatency;
+        set => _links.MaxLatency = value;
+    }
+
+    public int LostPerThousand
+    {
+        get => _links.LostPerThousand;
+        set => _links.LostPerThousand = value;
+    }
+
+    public int DuplicatedPerThousand { get; set; }
+
+    /// <summary>The rate at which Raft messages are reordered, as when an old connection delivers them late.</summary>
+    public int ReorderedPerThousand { get; set; }
+
+    public Func<MessageInTransit, bool>? Drop { get; set; }
+
+    public Func<MessageInTransit, bool>? Duplicate { get; set; }
+
+    /// <summary>Returns an additional delay for a message. Later messages on the link also wait.</summary>
+    public Func<MessageInTransit, TimeSpan>? Delay { get; set; }
+
+    public RunRecorder? Recorder { get; set; }
+
+    public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
+
+    /// <summary>Returns the highest feature level that <paramref name="member"/> has reported to <paramref name="observer"/>.</summary>
+    public int? GetSupportedLevel(MemberId observer, MemberId member) =>
+        _endpoints.TryGetValue(observer, out var endpoint) && endpoint.SupportedLevels.TryGetValue(member, out var level) ? level : null;
+
+    /// <summary>Closes the connections between two nodes. Both are notified, and messages between them are lost.</summary>
+    public void Disconnect(MemberId member, MemberId other)
+    {
+        if (_endpoints.TryGetValue(member, out var left) && _endpoints.TryGetValue(other, out var right) && !right.Admits(left)) return;
+        NotifyPeerLost(member, other);
+        if (!IsCut(member, other)) NotifyPeerLost(other, member);
+    }
+
+    /// <summary>Closes all connections of a node whose process has exited, and notifies its peers.</summary>
+    public void Disconnect(MemberId member)
+    {
+        var stoppedEndpoint = _endpoints.GetValueOrDefault(member);
+        _endpoints.Remove(member);
+        foreach (var (other, endpoint) in _endpoints)
+            if (!IsCut(member, other) && (stoppedEndpoint is null || endpoint.Admits(stoppedEndpoint)) && endpoint.IsPeer(member))
+                NotifyPeerLost(other, member);
+    }
+
+    /// <summary>Drops all messages from one node to another. Neither node is notified.</summary>
+    public void Cut(MemberId from, MemberId to)
+    {
+        _links.Cut(from, to);
+        Recorder?.Cut(from, to);
+    }
+
+    /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
+    public void Heal()
+    {
+        _links.Heal();
+        Recorder?.Healed();
+        DuplicatedPerThousand = ReorderedPerThousand = 0;
+        (Drop, Duplicate, Delay) = (null, null, null);
+    }
+
+    /// <summary>Sends a message. Returns true if the network accepted the message, even if it is then lost.</summary>
+    public bool Send(MemberId from, MemberId to, PeerMessage message)
+    {
+        if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
+        if (!target.Admits(source) || !target.IsPeer(from)) return false;
+        if (EncodesMessages) message = RoundTrip(source, target, message);
+        if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
+        var hasRules = Drop is not null || Duplicate is not null || Delay is not null;
+        var inTransit = hasRules ? new MessageInTransit(source.Name, target.Name, GetKind(message)) : default;
+        if (IsCut(from, to) || Drop?.Invoke(inTransit) == true || Chance(LostPerThousand))
+        {
+            Recorder?.Sent(from, to, message, delay: null);
+            return true;
+        }
+
+        var delay = Delay?.Invoke(inTransit) ?? TimeSpan.Zero;
+
+        // Only Raft messages are duplicated or reordered. Forwarded requests rely on TCP to deliver them at most once.
+        var isRaftMessage = message is Consensus;
+        if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
+        else DeliverInOrder((from, to), message, target, delay);
+        if (isRaftMessage && Duplicate?.Invoke(inTransit) == true) DeliverInOrder((from, to), message, target, delay);
+        if (isRaftMessage && Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
+        return true;
+    }
+
+    /// <summary>Encodes and decodes a message, so that the result shares no memory with the sender.</summary>
+    private static PeerMessage RoundTrip(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
+    {
+        var bytes = MessageEncoding.Encode(MessageEncoding.EncodeHeader(source.HeaderTo(target.Identity.Self)), message);
+        var header = MessageEncoding.DecodeHeader(bytes, out var body);
+        return MessageEncoding.Decode(MessageEncoding.GetManifest(message), header, body);
+    }
+
+    private static string GetKind(PeerMessage message) => message is Consensus(var raft) ? raft.GetType().Name : message.GetType().Name;
+
+    private bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
+
+    private bool Chance(int perThousand) => _links.Chance(perThousand);
+
+    private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
+        Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay));
+
+    private void DeliverLate((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver) =>
+        Deliver(link, message, receiver, simulation.Random.Between(MinLatency, MaxReorderDelay));
+
+    private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
+    {
+        var sent = Recorder?.Sent(link.From, link.To, message, delay);
+        var header = _endpoints[link.From].HeaderTo(link.To);
+        receiver.Process.After(delay, () =>
+        {
+            var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From) || !receiver.AcceptsRelease(header);
+            Recorder?.Arrived(sent, isLost);
+            if (isLost) return;
+            receiver.Process.Trace(TraceKind.Delivery, _endpoints.TryGetValue(link.From, out var sender) ? sender.Number : 0);
+            receiver.Deliver(link.From, message);
+        });
+    }
+
+    private void NotifyPeerLost(MemberId to, MemberId peer)
+    {
+        if (_endpoints.TryGetValue(to, out var endpoint)) endpoint.Process.After(MinLatency, () => endpoint.NotifyPeerLost(peer));
+    }
+}

@@ -1,0 +1,44 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
+
+namespace ActorQuorum.TestKit.Cluster.Network;
+
+/// <summary>The connections of one node to the <see cref="SimulatedNetwork"/>.</summary>
+internal sealed class SimulatedPeers(
+    SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<PeerMessage> beforeSend, Func<bool> acceptsUnknownPeers)
+    : IPeers
+{
+    private readonly SortedSet<MemberId> _peers = [.. peers];
+
+    /// <summary>Whether messages from this member are accepted. An accepted unknown node becomes a peer.</summary>
+    public bool IsPeer(MemberId from)
+    {
+        if (!_peers.Contains(from) && from != self && acceptsUnknownPeers()) _peers.Add(from);
+        return _peers.Contains(from);
+    }
+
+    public bool Send(RaftMessage message) => Send(message.To, new Consensus(message));
+
+    public bool Send(MemberId to, PeerMessage message)
+    {
+        if (!_peers.Contains(to)) return false;
+        beforeSend(message);
+        return network.Send(self, to, message);
+    }
+
+    public void Connect(MemberId member, PeerAddress address)
+    {
+        if (member != self && !member.IsNone) _peers.Add(member);
+    }
+
+    public void Disconnect(MemberId member)
+    {
+        if (_peers.Remove(member)) network.Disconnect(self, member);
+    }
+
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member));
+
+    public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);
+}

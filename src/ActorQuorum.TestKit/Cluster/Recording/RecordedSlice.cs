@@ -1,0 +1,50 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace ActorQuorum.TestKit.Cluster.Recording;
+
+/// <summary>One virtual second of a recording: the state at its beginning, and its events, as JSON.</summary>
+internal sealed class RecordedSlice
+{
+    private const int MaxBytes = 8 << 20;
+
+    private static readonly JsonSerializerOptions s_json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        Converters = { new JsonStringEnumConverter() },
+    };
+
+    private readonly ArrayBufferWriter<byte> _events = new();
+    private readonly byte[] _state;
+
+    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, ToJson(state));
+
+    public TimeSpan Start { get; }
+
+    public int SizeBytes => _state.Length + _events.WrittenCount;
+
+    public bool IsFull => _events.WrittenCount >= MaxBytes;
+
+    public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
+
+    public void Add(object recordedEvent)
+    {
+        if (IsFull) return;
+        if (_events.WrittenCount > 0) _events.Write(","u8);
+        _events.Write(ToJson(recordedEvent));
+    }
+
+    public void WriteTo(Utf8JsonWriter writer)
+    {
+        writer.WriteStartObject();
+        writer.WriteNumber("at", Start.Ticks / TimeSpan.TicksPerMicrosecond);
+        writer.WritePropertyName("state");
+        writer.WriteRawValue(_state, skipInputValidation: true);
+        writer.WritePropertyName("events");
+        writer.WriteRawValue([.. "["u8, .. _events.WrittenSpan, .. "]"u8], skipInputValidation: true);
+        if (IsFull) writer.WriteBoolean("isFull", value: true);
+        writer.WriteEndObject();
+    }
+}

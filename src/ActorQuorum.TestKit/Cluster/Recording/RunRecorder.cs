@@ -1,0 +1,175 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.TestKit.Cluster.Recording;
+
+/// <summary>
+/// Records a cluster's events for the replay page without affecting the run. Events carry absolute values rather than deltas, so
+/// it is safe to apply an event to a state that already reflects it.
+/// </summary>
+internal sealed class RunRecorder
+{
+    private const int MaxMarks = 5000;
+    private readonly SimulatedCluster _cluster;
+    private readonly CancellationToken _cancellationToken;
+    private readonly RecordingBuffer _slices;
+    private readonly List<object> _marks = [];
+    private readonly Dictionary<MemberId, string> _names = [];
+    private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _known = [];
+    private readonly Dictionary<string, TimeSpan> _pausedUntil = [];
+    private readonly List<string[]> _cuts = [];
+    private Exception? _lastFailure;
+    private long _messages;
+
+    public RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
+    {
+        (_cluster, _cancellationToken) = (cluster, cancellationToken);
+        _slices = new(window, CaptureState);
+    }
+
+    private long Now => ToMicroseconds(_cluster.Now);
+
+    public RunRecording End(GuaranteeViolationException? violation) =>
+        new(_cluster.Now, violation, RecordedSlice.ToJson(_marks), _slices.Choose(violation is not null));
+
+    /// <summary>Adds a line of narration to the replay.</summary>
+    public void Narrate(string text) => Add(new { at = Now, @is = "say", text });
+
+    public void Stepped(SimulatedNode node)
+    {
+        _cancellationToken.ThrowIfCancellationRequested();
+        if (node.Failure is not { } failure || failure == _lastFailure) return;
+        _lastFailure = failure;
+        Add(new { at = Now, @is = "fail", node = node.Name, text = failure.Message });
+        Mark("fail", node.Name);
+    }
+
+    public void TurnEnded(SimulatedNode node, Effects effects)
+    {
+        var (name, core) = (node.Name, node.Core);
+        foreach (var change in effects.RoleChanges) Add(name, change);
+        var known = _known.GetValueOrDefault(name);
+        if (known.Term != core.Term || known.Vote != core.Vote)
+            Add(new { at = Now, @is = "vote", node = name, term = core.Term, vote = GetName(core.Vote) });
+        if (effects.Configuration is { Latest: var latest })
+            Add(new
+            {
+                at = Now, @is = "members", node = name, voters = RecordedNode.GetVoterNames(latest, GetName), isJoint = latest.IsJoint,
+            });
+        if (effects.Persist is { } persist) Add(name, persist);
+        if (known.Commit != core.CommitIndex) Add(new { at = Now, @is = "commit", node = name, commit = core.CommitIndex });
+        _known[name] = (core.Term, core.Vote, core.CommitIndex);
+    }
+
+    public void Started(SimulatedNode node)
+    {
+        _known.Remove(node.Name);
+        Add(new { at = Now, @is = "start", node = RecordedNode.Of(node, GetName) });
+        Mark("start", node.Name);
+    }
+
+    public void Stopped(SimulatedNode node)
+    {
+        _pausedUntil.Remove(node.Name);
+        Add(new { at = Now, @is = "stop", node = RecordedNode.Of(node, GetName) });
+        Mark("stop", node.Name);
+    }
+
+    public void Paused(SimulatedNode node, TimeSpan duration)
+    {
+        _pausedUntil[node.Name] = _cluster.Now + duration;
+        Add(new { at = Now, @is = "pause", node = node.Name, until = ToMicroseconds(_cluster.Now + duration) });
+        Mark("pause", node.Name);
+    }
+
+    /// <summary>Records a change to a stopped node's disk: "wipe", "reset" or "solo".</summary>
+    public void DiskChanged(string what, SimulatedNode node)
+    {
+        Add(new { at = Now, @is = "disk", what, node = RecordedNode.Of(node, GetName) });
+        Mark("disk", node.Name);
+    }
+
+    /// <summary>Records any other fault. <paramref name="what"/> is a key of <c>faults</c> in the page's <c>sentences.js</c>.</summary>
+    public void FaultInjected(string what, SimulatedNode node) => Add(new { at = Now, @is = "fault", what, node = node.Name });
+
+    public void Cut(MemberId from, MemberId to)
+    {
+        if (GetName(from) is not { } source || GetName(to) is not { } target) return;
+        Add(new { at = Now, @is = "cut", from = source, to = target });
+        Mark("cut", source);
+        _cuts.Add([source, target]);
+    }
+
+    public void Healed()
+    {
+        if (_cuts.Count == 0) return;
+        Add(new { at = Now, @is = "heal" });
+        Mark("heal", node: null);
+        _cuts.Clear();
+    }
+
+    /// <summary>Records a sent message and returns its id. <paramref name="delay"/> is null if the network drops the message.</summary>
+    public long Sent(MemberId from, MemberId to, PeerMessage message, TimeSpan? delay)
+    {
+        var due = delay is { } flight ? ToMicroseconds(_cluster.Now + flight) : (long?)null;
+        Add(new
+        {
+            at = Now, @is = "send", id = ++_messages, from = GetName(from), to = GetName(to), due, message = RecordedMessage.Of(message),
+        });
+        return _messages;
+    }
+
+    /// <summary>Records the arrival or loss of a message. Its id is null if it was sent before recording started.</summary>
+    public void Arrived(long? message, bool isLost)
+    {
+        if (message is { } id) Add(new { at = Now, @is = isLost ? "lose" : "arrive", id });
+    }
+
+    private void Add(string node, RoleChange change)
+    {
+        Add(new
+        {
+            at = Now, @is = "role", node, role = change.To, was = change.From, term = change.Term,
+            leader = GetName(change.Leader), cause = change.Cause,
+            other = GetName(change.Other), silence = ToMicroseconds(change.Silence), votes = change.Votes.Select(GetName),
+        });
+        if (change.To == Role.Leader) Mark("lead", node);
+    }
+
+    private void Add(string node, PersistRequest persist)
+    {
+        var from = persist.Entries.IsEmpty ? persist.TruncateFrom : persist.Entries[0].Index;
+        if (from == 0 && persist.Base is null) return;
+        Add(new
+        {
+            at = Now, @is = "log", node, start = persist.Base?.Index, isReset = persist.Base?.IsReset, from = from > 0 ? from : (long?)null,
+            terms = RecordedNode.RunLengthEncode(persist.Entries.Select(entry => entry.Term)),
+        });
+    }
+
+    private void Add(object recordedEvent) => _slices.At(_cluster.Now)?.Add(recordedEvent);
+
+    private void Mark(string what, string? node)
+    {
+        if (_marks.Count < MaxMarks) _marks.Add(new { at = Now, @is = what, node });
+    }
+
+    private object CaptureState() => new
+    {
+        nodes = _cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
+        {
+            PausedUntil = _pausedUntil.TryGetValue(node.Name, out var until) && until > _cluster.Now ? ToMicroseconds(until) : null,
+        }),
+        cuts = _cuts,
+    };
+
+    private string? GetName(MemberId id)
+    {
+        if (id.IsNone) return null;
+        if (_names.TryGetValue(id, out var name)) return name;
+        foreach (var node in _cluster.Nodes) _names[node.Id] = node.Name;
+        return _names.GetValueOrDefault(id) ?? id.ToString();
+    }
+
+    private static long ToMicroseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMicrosecond;
+}

@@ -1,0 +1,39 @@
+using ActorQuorum.Locks;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>One period in which a program holds a lock or a lease, or runs a singleton.</summary>
+internal sealed class Holder(string name, SimulatedProgram program, long token)
+{
+    private readonly CancellationToken _lost;
+
+    public Holder(string name, SimulatedProgram program, QuorumLock held)
+        : this(name, program, held.FencingToken) => (Lock, _lost) = (held, held.Lost);
+
+    /// <summary>The name of the lock, the lease or the singleton.</summary>
+    public string Name => name;
+
+    public SimulatedProgram Program => program;
+
+    public long Token => token;
+
+    /// <summary>The lock, or null for a singleton.</summary>
+    public QuorumLock? Lock { get; }
+
+    /// <summary>The end of the program's last pause when this period began.</summary>
+    public TimeSpan PausedUntil { get; } = program.Process.PausedUntil;
+
+    /// <summary>
+    /// Whether the program could rely on its lock now. A running program may watch only <see cref="QuorumLock.Lost"/>. A paused program
+    /// could resume at this moment and check <see cref="QuorumLock.IsHeld"/>.
+    /// </summary>
+    public bool CanRelyOnLock()
+    {
+        if (Lock is null || program.Process.IsStopped || _lost.IsCancellationRequested) return false;
+        var isHeld = true;
+        if (program.IsPaused) program.Run(() => isHeld = Lock.IsHeld);
+        return isHeld;
+    }
+
+    public override string ToString() => FormattableString.Invariant($"{program.Name} (token {token})");
+}

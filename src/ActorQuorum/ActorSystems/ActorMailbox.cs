@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Dispatch.MessageQueues;
+using Akka.Remote.Transport;
+
+namespace ActorQuorum.Hosting;
+
+/// <summary>
+/// An unbounded mailbox that counts queued peer messages in <see cref="InboundLoad"/>. Both the node's actors and Akka.Remote's actors
+/// use it.
+/// </summary>
+internal sealed class ActorMailbox(Settings settings, Config config)
+    : MailboxType(settings, config), IProducesMessageQueue<ActorMailbox.Queue>
+{
+    private readonly InboundLoad? _load = settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : null;
+    private readonly bool _refusesAutoReceived = config.GetBoolean("refuse-auto-received");
+
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new Queue(_load, _refusesAutoReceived);
+
+    internal sealed class Queue(InboundLoad? load, bool refusesAutoReceived) : IMessageQueue, IUnboundedMessageQueueSemantics
+    {
+        private readonly ConcurrentQueue<Envelope> _messages = new();
+
+        public bool HasMessages => !_messages.IsEmpty;
+
+        public int Count => _messages.Count;
+
+        public void Enqueue(IActorRef receiver, Envelope envelope)
+        {
+            // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify. They would let external code stop the
+            // actor. They also bypass TurnActor.Receive, so EndTurn might not be called. Terminated is kept, because DeathWatch needs
+            // it.
+            if (refusesAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
+            if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Add(size);
+            _messages.Enqueue(envelope);
+        }
+
+        public bool TryDequeue(out Envelope envelope)
+        {
+            if (!_messages.TryDequeue(out envelope)) return false;
+            if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Remove(size);
+            return true;
+        }
+
+        public void CleanUp(IActorRef owner, IMessageQueue deadletters)
+        {
+            while (TryDequeue(out var envelope)) deadletters.Enqueue(owner, envelope);
+        }
+
+        /// <summary>Returns the size of a message from a peer, or -1 for a local message.</summary>
+        private static int SizeOf(object message) => message switch
+        {
+            InboundPayload frame => frame.Payload.Length,
+            IFromWire fromWire => fromWire.SizeBytes,
+            _ => -1,
+        };
+    }
+}

@@ -1,0 +1,61 @@
+using System.Net.Sockets;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Sockets;
+using Akka.Actor;
+using Akka.Actor.Setup;
+
+namespace ActorQuorum.Hosting;
+
+internal static class NodeSystem
+{
+    /// <summary>The name of every node's actor system. It is part of the members' addresses.</summary>
+    public const string Name = "actorquorum";
+
+    /// <summary>Creates the system and listens for peers.</summary>
+    /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
+    /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
+    public static ActorSystem Create(NodeSystemOptions options)
+    {
+        var settings = NodeSystemSettings.Create(options);
+        NodeSystemCheck.Check(settings, options.Limits);
+
+        var log = options.Loggers;
+        var loops = new EventLoops(cause => Log(log, cause));
+        var load = new InboundLoad(options.Limits.PeerQueue, settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue);
+        var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
+        if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
+        if (options.Frames is { } frames) setup = setup.And(frames);
+        try
+        {
+            var system = ActorSystem.Create(Name, setup);
+            ((AkkaLog)system.Settings.StdoutLogger).Attach(log);
+            return system;
+        }
+        catch (Exception cause)
+        {
+            options.ListeningSocket?.Dispose();
+            if (Find<InsecurePeersException>(cause) is { } insecure) throw insecure;
+            if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
+                throw new IOException(bindError.Message, socket);
+            var reason = Innermost(cause).Message.TrimEnd('.');
+            throw NodeSystemCheck.CreateError($"the node's actor system cannot start: {reason}.", cause);
+        }
+    }
+
+    private static void Log(Microsoft.Extensions.Logging.ILoggerFactory loggers, Exception cause) =>
+        Microsoft.Extensions.Logging.LoggerExtensions.LogError(
+            loggers.CreateLogger(typeof(EventLoop).FullName!), cause, "Unhandled exception in an actor's mailbox");
+
+    private static T? Find<T>(Exception? cause)
+        where T : Exception => cause switch
+        {
+            null => null,
+            T found => found,
+            AggregateException aggregate => aggregate.InnerExceptions.Select(Find<T>).FirstOrDefault(found => found is not null),
+            _ => Find<T>(cause.InnerException),
+        };
+
+    private static Exception Innermost(Exception cause) => cause.InnerException is { } inner ? Innermost(inner) : cause;
+}

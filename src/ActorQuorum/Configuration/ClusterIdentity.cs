@@ -1,0 +1,57 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace ActorQuorum.Configuration;
+
+/// <summary>The ids of a cluster and its founding members. They are hashes of the names, so every node computes the same ids.</summary>
+internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOnlyList<MemberInfo> Members)
+{
+    /// <summary>Whether the node joins an existing cluster instead of founding one. If so, it learns the members from the log.</summary>
+    public bool IsJoining { get; init; }
+
+    /// <summary>Computes the identity from <paramref name="options"/>. The ids do not depend on addresses, which can change.</summary>
+    public static ClusterIdentity Create(NodeOptions options)
+    {
+        if (options.Join is { } join) return Create(options, join);
+        var names = options.Members.Select(member => member.Name).Order(StringComparer.Ordinal);
+        var clusterId = Hash([options.ClusterName, .. names]);
+        MemberInfo[] members =
+        [
+            .. options.Members
+                .Select(member => new MemberInfo(
+                    ComputeMemberId(options.ClusterName, member.Name, member.PeerAddress),
+                    member.Name, member.PeerAddress, member.ClientAddress))
+                .OrderBy(member => member.Name, StringComparer.Ordinal),
+        ];
+        return new(clusterId, members.Single(member => member.Name == options.Name), members);
+    }
+
+    /// <summary>
+    /// Derives a member's id from its name. etcd clients add members without a name, in which case the peer address is used.
+    /// </summary>
+    public static MemberId ComputeMemberId(string clusterName, string name, string peer) =>
+        new(name.Length > 0 ? Hash([clusterName, "member", name]) : Hash([clusterName, "peer", peer]));
+
+    public static bool BelongsToCluster(string clusterName, MemberInfo member) =>
+        (member.Name.Length > 0 && member.Id == ComputeMemberId(clusterName, member.Name, ""))
+        || member.Id == ComputeMemberId(clusterName, "", member.PeerAddress);
+
+    /// <summary>Returns the identity of a node that joins a cluster. Its name and addresses come from its configuration.</summary>
+    private static ClusterIdentity Create(NodeOptions options, ClusterJoin join)
+    {
+        var configured = options.Members.Single(member => member.Name == options.Name);
+        var self = new MemberInfo(join.Self, configured.Name, configured.PeerAddress, configured.ClientAddress);
+        MemberInfo[] members =
+        [
+            .. join.Members.Where(member => member.Id != self.Id).Append(self).OrderBy(member => member.Name, StringComparer.Ordinal),
+        ];
+        return new(join.ClusterId, self, members) { IsJoining = true };
+    }
+
+    private static ulong Hash(IEnumerable<string> parts)
+    {
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts)));
+        return Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(hash));
+    }
+}

@@ -1,0 +1,26 @@
+using System.Security.Cryptography;
+
+namespace ActorQuorum.DataDirectories;
+
+/// <summary>
+/// Creates incarnations: ids that distinguish a member's new data directory from a lost one. Each must be higher than the member's
+/// earlier ids. The clock usually ensures that. If it does not, the leader reports the id to exceed.
+/// </summary>
+/// <param name="time">The wall clock.</param>
+/// <param name="randomBelow">Returns a random number below its argument. Only the simulator replaces it.</param>
+internal sealed class Incarnations(TimeProvider time, Func<int, int>? randomBelow = null)
+{
+    private const int RandomBits = 22;
+
+    private ulong _floor;
+
+    /// <summary>Makes all later incarnations higher than <paramref name="known"/>.</summary>
+    public void Exceed(ulong known) => Volatile.Write(ref _floor, Math.Max(known, Volatile.Read(ref _floor)));
+
+    public ulong Next()
+    {
+        var now = (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var milliseconds = Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1);
+        return (milliseconds << RandomBits) | (uint)(randomBelow ?? RandomNumberGenerator.GetInt32)(1 << RandomBits);
+    }
+}

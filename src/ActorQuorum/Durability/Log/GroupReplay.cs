@@ -1,0 +1,85 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Core.Raft.Log;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>Rebuilds the log and state of one group from its records.</summary>
+/// <param name="isPrefixDeleted">
+/// Whether earlier segments were deleted. If so, the log starts at the position recorded in the first remaining segment.
+/// </param>
+internal sealed class GroupReplay(bool isPrefixDeleted)
+{
+    private readonly List<Entry> _entries = [];
+    private bool _needsStartPosition = isPrefixDeleted;
+
+    /// <summary>The end of the log after the applied records.</summary>
+    public GroupLogState Tail { get; } = new();
+
+    public RecoveredGroup Result => new(Tail.State, _entries, Tail.Base);
+
+    /// <summary>Applies a record whose checksum has been verified. Returns an error message, or null on success.</summary>
+    public string? Apply(Record record) => record.Kind switch
+    {
+        RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Apply(state) : "a state record is malformed",
+        RecordKind.Entry or RecordKind.LevelEntry =>
+            RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
+        RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
+            ? Apply(kind, position)
+            : "a snapshot record is malformed",
+        _ => RecordPayload.TryReadTruncation(record.Payload) is { } from ? Truncate(from) : "a truncation record is malformed",
+    };
+
+    private string? Apply(Entry entry)
+    {
+        _needsStartPosition = false;
+        if (Tail.Apply(entry) is { } error)
+            return error;
+        _entries.Add(entry);
+        return null;
+    }
+
+    private string? Truncate(long from)
+    {
+        if (Tail.Truncate(from) is { } error)
+            return error;
+        CollectionsMarshal.SetCount(_entries, (int)(from - 1 - Tail.Base.Index));
+        return null;
+    }
+
+    private string? Apply(PositionKind kind, LogPosition position)
+    {
+        switch (kind)
+        {
+            case PositionKind.SegmentBegins:
+                return Begin(position);
+            case PositionKind.Compacted:
+                return Compact(position);
+            default:
+                _entries.Clear();
+                return Tail.Reset(position);
+        }
+    }
+
+    private string? Begin(LogPosition position)
+    {
+        if (_needsStartPosition)
+            Tail.BeginProvisional(position);
+        _needsStartPosition = false;
+        return Tail.CanEndAt(position)
+            ? null
+            : $"according to the segment, the log ended at entry {position.Index} of term {position.Term}, "
+                + $"but it ended at {Tail.LastIndex} of term {Tail.LastTerm}";
+    }
+
+    private string? Compact(LogPosition position)
+    {
+        // Ignore the record of an older snapshot whose position lies before the first remaining segment.
+        if (position.Index < Tail.Base.Index)
+            return null;
+        int removedCount = (int)(position.Index - Tail.Base.Index);
+        if (Tail.Compact(position) is { } error)
+            return error;
+        _entries.RemoveRange(0, removedCount);
+        return null;
+    }
+}

@@ -1,0 +1,33 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>
+/// Writes the storage actor's batches to disk. Use it from one thread at a time. After a failure, every call throws, because the operating
+/// system can drop unwritten data when a flush fails.
+/// </summary>
+internal interface ILogStore : IDisposable
+{
+    long SizeBytes { get; }
+
+    /// <summary>Writes a batch in order. It is durable after the next <see cref="Flush"/>.</summary>
+    void Write(IReadOnlyList<PersistRequest> batch);
+
+    /// <summary>Makes everything written so far durable.</summary>
+    void Flush();
+
+    /// <summary>
+    /// Records that all earlier writes were flushed, so that recovery does not mistake damage to them for a torn write. Does nothing if
+    /// there have been no writes since the last mark. The mark itself is durable after the next <see cref="Flush"/>.
+    /// </summary>
+    void WriteSyncMark();
+
+    /// <summary>
+    /// Returns a job that deletes log segments covered by a durable snapshot, or null if there are none. The job can run on another thread
+    /// while the log is written.
+    /// </summary>
+    Action? TakeTrimJob();
+
+    /// <summary>Flushes the log and records a clean shutdown. Disposing without this call looks like a crash to recovery.</summary>
+    void Close();
+}

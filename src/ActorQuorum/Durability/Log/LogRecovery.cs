@@ -1,0 +1,224 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>
+/// Reads the log at startup (docs/storage.md, "Recovery"). All records that a <see cref="SyncMark"/> reports as flushed must be intact.
+/// Later records are kept up to the first damaged record, and are flushed again before use.
+/// </summary>
+internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
+{
+    private readonly SortedDictionary<int, GroupReplay> _groups = [];
+    private readonly List<string> _notes = [];
+    private byte[] _bytes = [];
+    private long _firstSegment = 1;
+
+    public LogSegments Segments { get; } = new(directory);
+
+    public long Segment { get; private set; }
+
+    public uint HeaderCrc { get; private set; }
+
+    /// <summary>The number of bytes in the last segment that are known to be durable.</summary>
+    public long SyncedBytes { get; private set; }
+
+    public bool HasCleanEnd { get; private set; }
+
+    public Dictionary<int, GroupLogState> Tails => _groups.ToDictionary(group => group.Key, group => group.Value.Tail);
+
+    public RecoveredLog Result =>
+        new(new SortedDictionary<int, RecoveredGroup>(_groups.ToDictionary(group => group.Key, group => group.Value.Result)), _notes);
+
+    /// <summary>Reads all segments. Returns the last one, open for appending.</summary>
+    public IFile Run()
+    {
+        files.CreateDirectory(directory);
+        List<long> segments = FindSegments();
+        // The previous process may have crashed between renaming a file and flushing the directory.
+        files.FlushDirectory(directory);
+        if (segments.Count == 0)
+            return CreateFirst();
+        _firstSegment = segments[0];
+        long? previousBytes = _firstSegment == 1 ? 0 : null;
+        foreach (long segment in segments)
+        {
+            string path = GetPath(segment);
+            ReadOnlySpan<byte> bytes = ReadSegment(path);
+            CheckHeader(bytes, path, segment, previousBytes);
+            previousBytes = bytes.Length;
+            Segments.Begin(segment, Tails);
+            if (segment == segments[^1])
+                return RecoverLast(bytes, path);
+            (int end, string? damage) = Replay(bytes, path);
+            // A segment is flushed completely before the next one is created, so damage here is not a torn write.
+            if (damage is not null)
+                throw new StorageDamagedException(path, end, damage);
+            CheckStartPosition(path, segment);
+            Segments.Close(bytes.Length);
+        }
+
+        throw new InvalidOperationException("Unreachable: the loop returns at the last segment.");
+    }
+
+    private string GetPath(long segment) => Path.Combine(directory, SegmentHeader.GetFileName(segment));
+
+    private List<long> FindSegments()
+    {
+        var segments = new List<long>();
+        foreach (string name in files.List(directory))
+        {
+            if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal))
+            {
+                files.Delete(Path.Combine(directory, name));
+                _notes.Add($"Deleted {Path.Combine(directory, name)}, an incomplete file left by a crash.");
+            }
+            else if (SegmentHeader.ParseFileName(name) is { } number)
+            {
+                segments.Add(number);
+            }
+            else
+            {
+                _notes.Add($"Ignored {Path.Combine(directory, name)}: it is not part of the log.");
+            }
+        }
+
+        // The first segment can have any number, because older segments are deleted after a snapshot. LogSnapshotReconciler checks
+        // later that a snapshot covers them.
+        for (int i = 1; i < segments.Count; i++)
+        {
+            long expected = segments[i - 1] + 1;
+            if (segments[i] != expected)
+                throw new StorageDamagedException(GetPath(expected), 0, $"the segment is missing, but {GetPath(segments[i])} exists");
+        }
+
+        return segments;
+    }
+
+    private IFile CreateFirst()
+    {
+        IFile file = SegmentFile.Create(
+            files, directory, new SegmentHeader(options.ClusterId, options.Member, options.Incarnation, 1, 0), out uint crc);
+        (Segment, HeaderCrc, SyncedBytes) = (1, crc, file.Length);
+        Segments.Begin(1, Tails);
+        return file;
+    }
+
+    private ReadOnlySpan<byte> ReadSegment(string path)
+    {
+        using IFile file = files.OpenRead(path);
+        const long MaxBytes = WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes;
+        if (file.Length > MaxBytes)
+            throw new StorageDamagedException(path, MaxBytes, $"the segment has {file.Length} bytes, more than the limit");
+        int length = (int)file.Length;
+        if (_bytes.Length < length)
+            _bytes = new byte[length];
+        int read = file.Read(0, _bytes.AsSpan(0, length));
+        return read == length
+            ? _bytes.AsSpan(0, length)
+            : throw new IOException($"Reading {path} ended after {read} of {length} bytes.");
+    }
+
+    private void CheckHeader(ReadOnlySpan<byte> bytes, string path, long segment, long? previousBytes)
+    {
+        SegmentHeader header = SegmentHeader.Read(bytes, path, out uint crc);
+        if (header.ClusterId != options.ClusterId || header.Member != options.Member || header.Incarnation != options.Incarnation)
+        {
+            throw new DataDirectoryException(
+                $"{path} belongs to member {header.Member} of cluster {header.ClusterId:x16} (data directory {header.Incarnation:x16}), "
+                + $"but this node is member {options.Member} of cluster {options.ClusterId:x16} "
+                + $"(data directory {options.Incarnation:x16}). "
+                + "Restore the right file. Nothing was changed.");
+        }
+
+        if (header.Segment != segment)
+            throw new StorageDamagedException(
+                path, 0, $"the file has the name of segment {segment}, but the content of segment {header.Segment}");
+        if (previousBytes is { } closedBytes && header.PreviousBytes != closedBytes)
+        {
+            throw new StorageDamagedException(
+                GetPath(segment - 1), Math.Min(closedBytes, header.PreviousBytes),
+                $"the segment has {closedBytes} bytes, but it had {header.PreviousBytes} bytes when it was closed");
+        }
+
+        (Segment, HeaderCrc) = (segment, crc);
+        // Records are written only after the header is durable.
+        SyncedBytes = SegmentHeader.SizeBytes;
+    }
+
+    /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
+    private (int End, string? Damage) Replay(ReadOnlySpan<byte> bytes, string path)
+    {
+        int offset = SegmentHeader.SizeBytes;
+        while (offset < bytes.Length)
+        {
+            if (Record.TryRead(bytes, offset, HeaderCrc, out Record record) is { } damage)
+                return (offset, damage);
+            Apply(record, path, offset);
+            offset += record.SizeBytes;
+        }
+
+        return (offset, null);
+    }
+
+    private void Apply(Record record, string path, int offset)
+    {
+        RecordFormat.ThrowIfNewer(record, path, offset);
+        HasCleanEnd = record.Kind == RecordKind.CleanStop;
+        string? error = null;
+        switch (record.Kind)
+        {
+            case RecordKind.Batch or RecordKind.CleanStop:
+                if (SyncMark.TryRead(record.Payload, Segment, offset) is { } mark)
+                    SyncedBytes = Math.Max(SyncedBytes, mark.SyncedOffset);
+                else
+                    error = "a mark belongs to another position";
+                break;
+            case RecordKind.Entry or RecordKind.LevelEntry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
+                if (!_groups.TryGetValue(record.Group, out GroupReplay? group))
+                    _groups.Add(record.Group, group = new GroupReplay(isPrefixDeleted: Segment == _firstSegment && _firstSegment > 1));
+                error = group.Apply(record);
+                if (RecordPayload.IsStartPosition(record))
+                    Segments.MarkLogStart();
+                break;
+            default:
+                throw new InvalidOperationException($"Recovery does not handle records of kind {record.Kind}.");
+        }
+
+        if (error is not null)
+            throw new StorageDamagedException(path, offset, error);
+    }
+
+    /// <summary>If earlier segments were deleted, checks that the first remaining segment records where the log starts.</summary>
+    private void CheckStartPosition(string path, long segment)
+    {
+        if (segment == _firstSegment && segment > 1 && !Segments.LastHasLogStart)
+            throw new StorageDamagedException(
+                path, 0, $"the first segment does not contain the position of the log, and {GetPath(segment - 1)} is missing");
+    }
+
+    private IFile RecoverLast(ReadOnlySpan<byte> bytes, string path)
+    {
+        (int end, string? damage) = Replay(bytes, path);
+        if (damage is not null)
+        {
+            long mark = SyncMark.HighestAfter(bytes, end + 1, HeaderCrc, Segment);
+            if (Math.Max(SyncedBytes, mark) > end)
+                throw new StorageDamagedException(path, end, damage);
+            // Preallocated zeros after the last record are not a torn write.
+            int tornBytes = bytes[end..].TrimEnd((byte)0).Length;
+            if (tornBytes > 0)
+                _notes.Add($"Removed an incomplete write of {tornBytes} bytes at {path}:{end} ({damage}).");
+        }
+
+        CheckStartPosition(path, Segment);
+
+        // Data that no sync mark covers may exist only in the page cache. If an earlier flush failed, flushing again would not write that
+        // data, so copy the segment to a new file instead. This is needed even after a clean stop, because the final flush may have
+        // failed.
+        if (damage is null && end == SyncedBytes)
+            return files.Open(path, create: false);
+        IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);
+        SyncedBytes = end;
+        return copy;
+    }
+}

@@ -1,0 +1,53 @@
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>
+/// Tracks the segments of a log, and finds those that can be deleted. The segments before a given segment can be deleted if snapshots
+/// cover all their entries and the given segment records the start position of each Raft group's log.
+/// </summary>
+internal sealed class LogSegments(string directory)
+{
+    private readonly List<Segment> _segments = [];
+
+    /// <summary>The size of all segments except the last.</summary>
+    public long EarlierBytes { get; private set; }
+
+    public void Begin(long number, IEnumerable<KeyValuePair<int, GroupLogState>> tails) =>
+        _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
+
+    /// <summary>Marks the last segment as containing the start position of each group's log.</summary>
+    public void MarkLogStart() => _segments[^1].MarkLogStart = true;
+
+    public bool LastHasLogStart => _segments[^1].MarkLogStart;
+
+    /// <summary>Records the final size of the last segment.</summary>
+    public void Close(long sizeBytes)
+    {
+        _segments[^1].SizeBytes = sizeBytes;
+        EarlierBytes += sizeBytes;
+    }
+
+    /// <summary>Returns the paths of segments that can be deleted, in the order of deletion. Each path is returned only once.</summary>
+    /// <param name="tails">The durable end of each group's log.</param>
+    public IReadOnlyList<string> TakeUnneeded(IReadOnlyDictionary<int, GroupLogState> tails)
+    {
+        int first = _segments.FindLastIndex(segment => segment.MarkLogStart
+            && segment.LastIndexes.All(group => group.Value <= tails[group.Key].Base.Index));
+        if (first <= 0)
+            return [];
+        List<Segment> unneeded = _segments[..first];
+        _segments.RemoveRange(0, first);
+        EarlierBytes -= unneeded.Sum(segment => segment.SizeBytes);
+        return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
+    }
+
+    private sealed class Segment(long number, Dictionary<int, long> lastIndexes)
+    {
+        public long Number { get; } = number;
+
+        public Dictionary<int, long> LastIndexes { get; } = lastIndexes;
+
+        public bool MarkLogStart { get; set; }
+
+        public long SizeBytes { get; set; }
+    }
+}

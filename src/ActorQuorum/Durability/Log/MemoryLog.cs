@@ -1,0 +1,65 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>The log of a node without a disk (<c>storage = memory</c>). It keeps no entries and only counts their bytes.</summary>
+internal sealed class MemoryLog : ILogStore
+{
+    private readonly List<int> _sizes = [];
+    private long _base;
+    private bool _closed;
+
+    public long SizeBytes { get; private set; }
+
+    public void Write(IReadOnlyList<PersistRequest> batch)
+    {
+        ObjectDisposedException.ThrowIf(_closed, this);
+        foreach (PersistRequest persist in batch)
+        {
+            if (persist.Base is { } logBase)
+                Drop(logBase);
+            if (persist.TruncateFrom != 0)
+                Truncate(persist.TruncateFrom);
+            foreach (Entry entry in persist.Entries)
+            {
+                SizeBytes += entry.SizeBytes;
+                _sizes.Add(entry.SizeBytes);
+            }
+        }
+    }
+
+    public void Flush() => ObjectDisposedException.ThrowIf(_closed, this);
+
+    public void WriteSyncMark()
+    {
+    }
+
+    public Action? TakeTrimJob() => null;
+
+    public void Close() => _closed = true;
+
+    public void Dispose() => Close();
+
+    private void Drop(LogBase logBase)
+    {
+        int removedCount = logBase.IsReset ? _sizes.Count : (int)(logBase.Index - _base);
+        SubtractSizes(0, removedCount);
+        _sizes.RemoveRange(0, removedCount);
+        _base = logBase.Index;
+    }
+
+    private void Truncate(long from)
+    {
+        int keptCount = (int)(from - 1 - _base);
+        SubtractSizes(keptCount, _sizes.Count - keptCount);
+        CollectionsMarshal.SetCount(_sizes, keptCount);
+    }
+
+    private void SubtractSizes(int from, int count)
+    {
+        foreach (int size in CollectionsMarshal.AsSpan(_sizes).Slice(from, count))
+            SizeBytes -= size;
+    }
+}

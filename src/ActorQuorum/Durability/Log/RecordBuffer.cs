@@ -1,0 +1,98 @@
+using System.Buffers.Binary;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>Encodes records one after another into a reusable buffer.</summary>
+internal sealed class RecordBuffer
+{
+    private byte[] _bytes = new byte[64 << 10];
+
+    /// <summary>The CRC of the segment header, which seeds the CRC of each record.</summary>
+    public uint HeaderCrc { get; set; }
+
+    public int Count { get; private set; }
+
+    public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Count);
+
+    public void Clear() => Count = 0;
+
+    public static long GetSize(Entry entry) =>
+        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.EntryHeaderBytes + (long)entry.Payload.Length;
+
+    public static long GetSize(HardState state) =>
+        Record.PrefixBytes + Record.HeaderBytes + RecordPayload.StateHeaderBytes
+        + ((long)RecordPayload.MemberBytes * state.Founding.Length);
+
+    public void Add(RecordKind kind, SyncMark mark)
+    {
+        mark.Write(Begin(kind, 0, Record.MarkPayloadBytes));
+        Seal(Record.MarkPayloadBytes);
+    }
+
+    public void Add(int group, Entry entry)
+    {
+        int size = RecordPayload.EntryHeaderBytes + entry.Payload.Length;
+        Span<byte> payload = Begin(entry.Kind == EntryKind.FeatureLevel ? RecordKind.LevelEntry : RecordKind.Entry, group, size);
+        BinaryPrimitives.WriteInt64LittleEndian(payload, entry.Index);
+        BinaryPrimitives.WriteInt64LittleEndian(payload[8..], entry.Term);
+        payload[16] = (byte)entry.Kind;
+        entry.Payload.Span.CopyTo(payload[RecordPayload.EntryHeaderBytes..]);
+        Seal(size);
+    }
+
+    public void Add(int group, HardState state)
+    {
+        int size = RecordPayload.StateHeaderBytes + (RecordPayload.MemberBytes * state.Founding.Length);
+        Span<byte> payload = Begin(RecordKind.State, group, size);
+        BinaryPrimitives.WriteInt64LittleEndian(payload, state.Term);
+        BinaryPrimitives.WriteUInt64LittleEndian(payload[8..], state.Vote.Value);
+        payload[16] = state.Proven ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteInt32LittleEndian(payload[17..], state.Founding.Length);
+        payload = payload[RecordPayload.StateHeaderBytes..];
+        foreach (Voter member in state.Founding)
+        {
+            BinaryPrimitives.WriteUInt64LittleEndian(payload, member.Id.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(payload[8..], member.Incarnation);
+            payload = payload[RecordPayload.MemberBytes..];
+        }
+
+        Seal(size);
+    }
+
+    public void AddTruncation(int group, long fromIndex)
+    {
+        BinaryPrimitives.WriteInt64LittleEndian(Begin(RecordKind.Truncation, group, sizeof(long)), fromIndex);
+        Seal(sizeof(long));
+    }
+
+    public void Add(int group, PositionKind kind, LogPosition position)
+    {
+        Span<byte> payload = Begin(RecordKind.Snapshot, group, RecordPayload.PositionBytes);
+        payload[0] = (byte)kind;
+        BinaryPrimitives.WriteInt64LittleEndian(payload[1..], position.Index);
+        BinaryPrimitives.WriteInt64LittleEndian(payload[9..], position.Term);
+        Seal(RecordPayload.PositionBytes);
+    }
+
+    private Span<byte> Begin(RecordKind kind, int group, int payloadBytes)
+    {
+        int size = checked(Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
+        if (_bytes.Length - Count < size)
+            Array.Resize(ref _bytes, checked((int)Math.Max(Count + (long)size, Math.Min(2L * _bytes.Length, Array.MaxLength))));
+        Span<byte> record = _bytes.AsSpan(Count, size);
+        BinaryPrimitives.WriteInt32LittleEndian(record, Record.HeaderBytes + payloadBytes);
+        record[Record.PrefixBytes] = (byte)kind;
+        BinaryPrimitives.WriteInt32LittleEndian(record[(Record.PrefixBytes + 1)..], group);
+        return record[(Record.PrefixBytes + Record.HeaderBytes)..];
+    }
+
+    private void Seal(int payloadBytes)
+    {
+        Span<byte> record = _bytes.AsSpan(Count, Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Crc32C.Append(HeaderCrc, record[Record.PrefixBytes..]));
+        Count += record.Length;
+    }
+}

@@ -1,0 +1,71 @@
+using System.Buffers.Binary;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>
+/// Decodes the payloads written by <see cref="RecordBuffer"/> (docs/storage.md, "Payloads"). A malformed payload yields null.
+/// </summary>
+internal static class RecordPayload
+{
+    /// <summary>The size of an entry's index, term and kind. The command follows.</summary>
+    public const int EntryHeaderBytes = 17;
+
+    /// <summary>The size of a state's term, vote, proven flag and number of founding members. The members follow.</summary>
+    public const int StateHeaderBytes = 21;
+
+    /// <summary>The size of a founding member's id and incarnation.</summary>
+    public const int MemberBytes = 16;
+
+    /// <summary>The size of a position's kind, index and term.</summary>
+    public const int PositionBytes = 17;
+
+    /// <summary>Decodes an entry. The command is copied, so the caller can reuse the buffer.</summary>
+    public static Entry? TryReadEntry(ReadOnlySpan<byte> payload) => payload.Length < EntryHeaderBytes
+        ? null
+        : new Entry(
+            BinaryPrimitives.ReadInt64LittleEndian(payload),
+            BinaryPrimitives.ReadInt64LittleEndian(payload[8..]),
+            (EntryKind)payload[16],
+            payload[EntryHeaderBytes..].ToArray());
+
+    public static HardState? TryReadState(ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length < StateHeaderBytes || payload[16] > 1)
+            return null;
+        int count = BinaryPrimitives.ReadInt32LittleEndian(payload[17..]);
+        ReadOnlySpan<byte> rest = payload[StateHeaderBytes..];
+        // Check the count before allocating memory for the members.
+        if (count < 0 || rest.Length != (long)count * MemberBytes)
+            return null;
+        var founding = new Voter[count];
+        for (int i = 0; i < count; i++, rest = rest[MemberBytes..])
+        {
+            founding[i] = new Voter(
+                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(rest)), BinaryPrimitives.ReadUInt64LittleEndian(rest[8..]));
+        }
+
+        return new HardState(
+            BinaryPrimitives.ReadInt64LittleEndian(payload),
+            new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(payload[8..])),
+            payload[16] == 1,
+            [.. founding]);
+    }
+
+    public static long? TryReadTruncation(ReadOnlySpan<byte> payload) =>
+        payload.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(payload) : null;
+
+    /// <summary>Whether the record contains the position of a group's log at the start of its segment.</summary>
+    public static bool IsStartPosition(Record record) =>
+        record.Kind == RecordKind.Snapshot && TryReadPosition(record.Payload) is (PositionKind.SegmentBegins, _);
+
+    public static (PositionKind Kind, LogPosition Position)? TryReadPosition(ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length != PositionBytes || payload[0] > (byte)PositionKind.Reset)
+            return null;
+        var position = new LogPosition(
+            BinaryPrimitives.ReadInt64LittleEndian(payload[1..]), BinaryPrimitives.ReadInt64LittleEndian(payload[9..]));
+        return position.Index < 0 || position.Term < 0 ? null : ((PositionKind)payload[0], position);
+    }
+}

@@ -1,0 +1,120 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <content>Writes the buffered records to the current segment, and starts new segments.</content>
+internal sealed partial class WriteAheadLog
+{
+    /// <summary>The buffer is written to the file when it reaches this size. This limits the memory for large batches.</summary>
+    private const int ChunkBytes = 4 << 20;
+
+    /// <summary>How much space is preallocated at a time. Large batches are written without preallocation.</summary>
+    private const int PreallocationBytes = 256 << 10;
+
+    private void BeginBatch()
+    {
+        // A reset makes all existing segments obsolete. Start a new segment now, so that they can be deleted soon.
+        if (_file.Length >= _options.SegmentSizeBytes || _wasReset)
+        {
+            Roll();
+            AddBatchHeader();
+            AddStartPositions();
+        }
+        else
+        {
+            AddBatchHeader();
+        }
+    }
+
+    /// <summary>Flushes the segment, then appends a mark that covers everything written so far.</summary>
+    private void AddMark(RecordKind kind)
+    {
+        FlushFile();
+        _buffer.Add(kind, new SyncMark(_segment, _syncedBytes, _file.Length));
+        AppendBuffer();
+    }
+
+    private void AddBatchHeader() =>
+        _buffer.Add(RecordKind.Batch, new SyncMark(_segment, _syncedBytes, _file.Length + _buffer.Count));
+
+    /// <summary>Starts a new segment or writes the buffer if necessary. A batch can be split between any two records.</summary>
+    private void MakeRoom()
+    {
+        if (_file.Length + _buffer.Count >= _options.SegmentSizeBytes)
+        {
+            Roll();
+            AddBatchHeader();
+            AddStartPositions();
+        }
+        else if (_buffer.Count >= ChunkBytes)
+        {
+            AppendBuffer();
+        }
+    }
+
+    private void Roll()
+    {
+        AppendBuffer();
+        TrimAndFlush();
+        long closedBytes = _file.Length;
+        var header = new SegmentHeader(_options.ClusterId, _options.Member, _options.Incarnation, _segment + 1, closedBytes);
+        IFile next = SegmentFile.Create(_files, _directory, header, out uint crc);
+        _file.Dispose();
+        _file = next;
+        _segment++;
+        _segments.Close(closedBytes);
+        _segments.Begin(_segment, _encodedTails);
+        _syncedBytes = next.Length;
+        _preallocatedEnd = 0;
+        _buffer.HeaderCrc = crc;
+        _wasReset = false;
+    }
+
+    /// <summary>Records the state and position of each group, so that recovery can start with this segment.</summary>
+    private void AddStartPositions()
+    {
+        foreach ((int group, GroupLogState tail) in _encodedTails)
+        {
+            // Skip groups that have never written anything.
+            if (tail.State.Equals(HardState.Initial))
+                continue;
+            _buffer.Add(group, tail.State);
+            _buffer.Add(group, PositionKind.SegmentBegins, tail.Last);
+            _segments.MarkLogStart();
+        }
+    }
+
+    private void AppendBuffer()
+    {
+        if (_buffer.Count == 0)
+            return;
+        if (_buffer.Count < PreallocationBytes / 4 && _file.Length + _buffer.Count > _preallocatedEnd)
+        {
+            _file.Preallocate(PreallocationBytes);
+            _preallocatedEnd = _file.Length + PreallocationBytes;
+        }
+
+        _file.Append(_buffer.Bytes);
+        _buffer.Clear();
+        _endsClean = _isMarked = false;
+    }
+
+    private void TrimAndFlush()
+    {
+        _file.Trim();
+        Sync();
+    }
+
+    private void FlushFile()
+    {
+        if (_syncedBytes != _file.Length)
+            Sync();
+    }
+
+    private void Sync()
+    {
+        _file.Flush();
+        _syncedBytes = _file.Length;
+    }
+}

@@ -1,0 +1,231 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>
+/// The segmented, append-only write-ahead log shared by a node's Raft groups (docs/storage.md). This class is not thread-safe.
+/// </summary>
+internal sealed partial class WriteAheadLog : ILogStore
+{
+    private readonly IFileSystem _files;
+    private readonly string _directory;
+    private readonly WriteAheadLogOptions _options;
+    private readonly RecordBuffer _buffer = new();
+    private readonly LogSegments _segments;
+
+    /// <summary>The end of each group's log, including the batch that is being validated.</summary>
+    private readonly Dictionary<int, GroupLogState> _validatedTails;
+
+    /// <summary>The end of each group's log, up to the last encoded record.</summary>
+    private readonly Dictionary<int, GroupLogState> _encodedTails;
+    private IFile _file;
+    private long _segment;
+    private long _syncedBytes;
+    private long _preallocatedEnd;
+    private bool _endsClean;
+
+    /// <summary>Whether a <see cref="SyncMark"/> has been written since the last batch.</summary>
+    private bool _isMarked;
+    private bool _wasReset;
+    private bool _isClosed;
+    private Exception? _failure;
+
+    private WriteAheadLog(IFileSystem files, string directory, WriteAheadLogOptions options, LogRecovery recovery, IFile file)
+    {
+        _files = files;
+        _directory = directory;
+        _options = options;
+        _file = file;
+        _segment = recovery.Segment;
+        _syncedBytes = recovery.SyncedBytes;
+        _endsClean = _isMarked = recovery.HasCleanEnd;
+        _segments = recovery.Segments;
+        _validatedTails = recovery.Tails;
+        _encodedTails = _validatedTails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
+        _buffer.HeaderCrc = recovery.HeaderCrc;
+    }
+
+    public long SizeBytes => _segments.EarlierBytes + _file.Length;
+
+    /// <summary>Opens the log in a directory and recovers its content. Creates the first segment if there is none.</summary>
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    /// <exception cref="DataDirectoryException">A segment belongs to another node, cluster or data directory.</exception>
+    /// <exception cref="NewerFormatException">A newer version wrote the log.</exception>
+    public static WriteAheadLog Open(IFileSystem files, string directory, WriteAheadLogOptions options, out RecoveredLog recovered)
+    {
+        options.Validate();
+        var recovery = new LogRecovery(files, directory, options);
+        IFile file = recovery.Run();
+        recovered = recovery.Result;
+        return new WriteAheadLog(files, directory, options, recovery, file);
+    }
+
+    public void Write(IReadOnlyList<PersistRequest> batch)
+    {
+        ThrowIfUnusable();
+        try
+        {
+            bool isEmpty = true;
+            foreach (PersistRequest persist in batch)
+                isEmpty &= Check(persist);
+            if (isEmpty)
+                return;
+            BeginBatch();
+            foreach (PersistRequest persist in batch)
+                Encode(persist);
+            AppendBuffer();
+        }
+        catch (Exception cause)
+        {
+            _failure = cause;
+            throw;
+        }
+    }
+
+    public void Flush()
+    {
+        ThrowIfUnusable();
+        try
+        {
+            FlushFile();
+        }
+        catch (Exception cause)
+        {
+            _failure = cause;
+            throw;
+        }
+    }
+
+    public void WriteSyncMark()
+    {
+        ThrowIfUnusable();
+        if (_isMarked) return;
+        try
+        {
+            AddMark(RecordKind.Batch);
+            _isMarked = true;
+        }
+        catch (Exception cause)
+        {
+            _failure = cause;
+            throw;
+        }
+    }
+
+    public Action? TakeTrimJob()
+    {
+        // Segments may be deleted only once the snapshot record that covers them is durable, so everything must have been flushed.
+        if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
+            return null;
+        IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
+        return unneeded.Count == 0 ? null : () => SegmentFile.Delete(_files, _directory, unneeded);
+    }
+
+    public void Close()
+    {
+        ThrowIfUnusable();
+        try
+        {
+            if (!_endsClean)
+            {
+                AddMark(RecordKind.CleanStop);
+                TrimAndFlush();
+            }
+        }
+        catch (Exception cause)
+        {
+            _failure = cause;
+            throw;
+        }
+
+        Dispose();
+    }
+
+    public void Dispose()
+    {
+        _isClosed = true;
+        _file.Dispose();
+    }
+
+    private void ThrowIfUnusable()
+    {
+        ObjectDisposedException.ThrowIf(_isClosed, this);
+        if (_failure is not null)
+        {
+            throw new IOException(
+                $"The log in {_directory} accepts no more writes after a failure ({_failure.Message}). Restart the node.", _failure);
+        }
+    }
+
+    /// <summary>Validates a change before any part of its batch is written. Returns whether the change is empty.</summary>
+    private bool Check(PersistRequest persist)
+    {
+        if (!_validatedTails.TryGetValue(persist.Group, out GroupLogState? tail))
+            _validatedTails.Add(persist.Group, tail = new GroupLogState());
+        string? error = null;
+        if (persist.State is { } state)
+            error = tail.Apply(state) ?? CheckSize(RecordBuffer.GetSize(state));
+        if (persist.Base is { } logBase)
+            error ??= Rebase(tail, logBase);
+        if (persist.TruncateFrom != 0)
+            error ??= tail.Truncate(persist.TruncateFrom);
+        foreach (Entry entry in persist.Entries)
+            error ??= tail.Apply(entry) ?? CheckSize(RecordBuffer.GetSize(entry));
+        if (error is null && persist.LastIndex != tail.LastIndex)
+            error = $"the last entry should be {persist.LastIndex}, but is {tail.LastIndex}";
+        return error is null
+            ? persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true }
+            : throw new InvalidOperationException($"The log rejects change {persist.Sequence} of group {persist.Group}: {error}.");
+    }
+
+    private string? CheckSize(long sizeBytes) => sizeBytes <= _options.MaxRecordBytes
+        ? null
+        : $"a record of {sizeBytes} bytes exceeds the limit of {_options.MaxRecordBytes}";
+
+    /// <summary>
+    /// Encodes the hard state, the snapshot position, the truncation and the entries, in that order. A crash after any of these records
+    /// then leaves a valid log.
+    /// </summary>
+    private void Encode(PersistRequest persist)
+    {
+        GroupLogState tail = _encodedTails.TryGetValue(persist.Group, out GroupLogState? existing)
+            ? existing
+            : _encodedTails[persist.Group] = new GroupLogState();
+        if (persist.State is { } state)
+        {
+            MakeRoom();
+            _buffer.Add(persist.Group, state);
+            tail.Apply(state);
+        }
+
+        if (persist.Base is { } logBase)
+        {
+            MakeRoom();
+            PositionKind kind = logBase.IsReset ? PositionKind.Reset : PositionKind.Compacted;
+            _buffer.Add(persist.Group, kind, new LogPosition(logBase.Index, logBase.Term));
+            Rebase(tail, logBase);
+            _wasReset |= logBase.IsReset;
+        }
+
+        if (persist.TruncateFrom != 0)
+        {
+            MakeRoom();
+            _buffer.AddTruncation(persist.Group, persist.TruncateFrom);
+            tail.Truncate(persist.TruncateFrom);
+        }
+
+        foreach (Entry entry in persist.Entries)
+        {
+            MakeRoom();
+            _buffer.Add(persist.Group, entry);
+            tail.Apply(entry);
+        }
+    }
+
+    private static string? Rebase(GroupLogState tail, LogBase logBase) =>
+        logBase.IsReset
+            ? tail.Reset(new LogPosition(logBase.Index, logBase.Term))
+            : tail.Compact(new LogPosition(logBase.Index, logBase.Term));
+}

@@ -1,0 +1,13 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+internal interface IStateRestore
+{
+    /// <summary>Reads the whole state, on any thread. This does not change the state machine.</summary>
+    /// <exception cref="SnapshotDamagedException">The snapshot does not contain a valid state.</exception>
+    void Read(ISnapshotSource source);
+
+    /// <summary>Replaces the current state with the restored state. Call this method only between commands.</summary>
+    void Install();
+}

@@ -1,0 +1,57 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>Reconciles the newest snapshot with the log at startup.</summary>
+internal static class LogSnapshotReconciler
+{
+    /// <summary>Returns the combined durable state. If a crash interrupted a snapshot installation, also resets the log.</summary>
+    /// <exception cref="StorageDamagedException">There is a gap between the snapshot and the log.</exception>
+    public static DurableState Reconcile(
+        RecoveredGroup group, SnapshotFile? snapshot, SnapshotFiles snapshots, ILogStore log, ICollection<string> notes)
+    {
+        SnapshotMetadata metadata = snapshot?.Header.Metadata ?? SnapshotMetadata.None;
+        if (group.Base is { Index: > 0, Term: 0 })
+        {
+            throw new StorageDamagedException(
+                snapshots.GetPath(group.Base.Index), 0,
+                $"the log's first segments are missing, and no record mentions a snapshot up to entry {group.Base.Index}");
+        }
+
+        if (metadata.Index < group.Base.Index)
+        {
+            string missing = $"the log starts after entry {group.Base.Index}, but "
+                + (snapshot is null
+                    ? "no valid snapshot contains the earlier ones"
+                    : $"the newest valid snapshot ends with entry {metadata.Index}");
+            throw snapshots.SkippedDamage is { } damage
+                ? new StorageDamagedException(damage.File, damage.Offset, $"{damage.Problem}; and {missing}")
+                : new StorageDamagedException(snapshots.GetPath(group.Base.Index), 0, missing);
+        }
+
+        if (metadata.Index <= group.LastIndex && TermAt(group, metadata.Index) == metadata.Term)
+        {
+            return new DurableState(group.State, group.Entries)
+            {
+                Base = new LogBase(group.Base.Index, group.Base.Term, IsReset: false), Snapshot = metadata,
+            };
+        }
+
+        // The node crashed while installing a snapshot from the leader. The snapshot is complete and contains only committed entries,
+        // so it replaces the log.
+        HardState state = group.State.Term >= metadata.Term ? group.State : group.State with { Term = metadata.Term, Vote = MemberId.None };
+        var logBase = new LogBase(metadata.Index, metadata.Term, IsReset: true);
+        log.Write([new PersistRequest(0, state, 0, [], metadata.Index, 0, 0, []) { Base = logBase }]);
+        log.Flush();
+        notes.Add(
+            $"The log ended at entry {group.LastIndex}. It continues after entry {metadata.Index}, "
+            + "because a snapshot up to that entry was being installed.");
+        return new DurableState(state, []) { Base = logBase with { IsReset = false }, Snapshot = metadata };
+    }
+
+    private static long TermAt(RecoveredGroup group, long index) =>
+        index == group.Base.Index ? group.Base.Term : group.Entries[(int)(index - group.Base.Index - 1)].Term;
+}

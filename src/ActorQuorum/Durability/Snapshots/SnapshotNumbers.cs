@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>Reads and writes the numbers in a snapshot as varints: seven bits per byte, least significant first.</summary>
+internal static class SnapshotNumbers
+{
+    private const int MaxBytes = 9;
+
+    public static void WriteNumber(this ISnapshotSink sink, long number)
+    {
+        Span<byte> bytes = stackalloc byte[MaxBytes];
+        var count = 0;
+        for (; number > 0x7f; number >>= 7)
+        {
+            bytes[count++] = (byte)(number | 0x80);
+        }
+
+        bytes[count++] = (byte)number;
+        sink.Write(bytes[..count]);
+    }
+
+    public static long ReadNumber(this ISnapshotSource source)
+    {
+        Span<byte> next = stackalloc byte[1];
+        var number = 0L;
+        for (var i = 0; i < MaxBytes; i++)
+        {
+            source.Read(next);
+            number |= (long)(next[0] & 0x7f) << (7 * i);
+            if (next[0] < 0x80)
+            {
+                return number;
+            }
+        }
+
+        throw source.Damaged($"a number has more than {MaxBytes} bytes");
+    }
+
+    /// <summary>Writes an arbitrary 64-bit id. Zero, the most common value, takes a single byte.</summary>
+    public static void WriteId(this ISnapshotSink sink, long id)
+    {
+        Span<byte> bytes = stackalloc byte[1 + sizeof(long)];
+        bytes[0] = id == 0 ? (byte)0 : (byte)1;
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[1..], id);
+        sink.Write(id == 0 ? bytes[..1] : bytes);
+    }
+
+    public static long ReadId(this ISnapshotSource source)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        source.Read(bytes[..1]);
+        if (bytes[0] == 0) return 0;
+        source.Read(bytes);
+        return BinaryPrimitives.ReadInt64LittleEndian(bytes);
+    }
+
+    /// <summary>Reads bytes into a new array. The length comes from the file, so it is validated before allocating.</summary>
+    public static byte[] ReadBytes(this ISnapshotSource source, long length, string what)
+    {
+        if (length > source.MaxRemainingBytes || length > Array.MaxLength)
+        {
+            throw source.Damaged($"{what} has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
+        }
+
+        var bytes = new byte[length];
+        source.Read(bytes);
+        return bytes;
+    }
+}

@@ -1,0 +1,63 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Node;
+
+/// <summary>What the server needs from a node, beyond the public API.</summary>
+internal interface IServedNode : IWatchSource
+{
+    /// <summary>The users and roles as of the node's last applied entry.</summary>
+    AuthState Auth { get; }
+
+    /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
+    bool IsReplayingAuth { get; }
+
+    /// <summary>The watches on the node's store. They end when the node stops or restarts with different data.</summary>
+    WatchHub Watches { get; }
+
+    /// <summary>The budget that the node's clients share, if it has one. Charge a large response to it before sending it.</summary>
+    MemoryBudget? Memory { get; }
+
+    /// <summary>The full path of the data directory. Empty if the data is only in memory.</summary>
+    string DataDirectory { get; }
+
+    bool UsesPeerTls { get; }
+
+    /// <summary>Returns the node itself, or the node that a program's wrapper reports on. Null for any other kind of node.</summary>
+    static IServedNode? Of(IQuorumNode node) => node as IServedNode ?? node.Status?.Origin as IServedNode;
+
+    /// <summary>Completes in a batch with other requests, for higher throughput. The caller's continuation must not block.</summary>
+    Task<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
+
+    /// <inheritdoc cref="ProposeInBatchAsync"/>
+    Task<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
+
+    /// <summary>Collects the internal state of the node's actors, one after another, so at slightly different times.</summary>
+    /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
+    Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Asks all reachable members for their status, even without a leader, and waits briefly for their replies.</summary>
+    /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
+    Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken);
+
+    /// <summary>Takes a snapshot of this node's applied state. The caller must dispose it.</summary>
+    /// <exception cref="QuorumException">
+    /// Too many exports are in progress, the disk is full, no entry has been applied yet, or the node has stopped.
+    /// </exception>
+    Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken);
+
+    /// <summary>Hands over leadership to a voter once it has caught up. Returns true if this node is no longer the leader.</summary>
+    Task<bool> HandOverAsync(MemberId successor, TimeSpan timeout);
+
+    IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)
+    {
+        var hub = Watches;
+        return StoreWatch.ReadAsync(hub, keys, fromRevision, hub.Source.History.Revision, cancellationToken);
+    }
+}

@@ -1,0 +1,32 @@
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>Limits the number and total size of a node's pending requests. Additional requests are refused immediately.</summary>
+internal sealed class Admission(int maxRequests, long maxBytes)
+{
+    private int _requests;
+    private long _bytes;
+
+    /// <summary>Returns a permit to dispose when the request completes, or null if a limit has been reached.</summary>
+    public Permit? TryEnter(int sizeBytes, out string? why)
+    {
+        var requests = Interlocked.Increment(ref _requests);
+        var bytes = Interlocked.Add(ref _bytes, sizeBytes);
+        why = null;
+        if (requests <= maxRequests && bytes <= maxBytes) return new(this, sizeBytes);
+        Leave(sizeBytes);
+        why = $"overloaded: {requests - 1} requests ({bytes - sizeBytes} bytes) are pending on this node, "
+            + $"and the limits are {maxRequests} requests and {maxBytes} bytes; retry later";
+        return null;
+    }
+
+    private void Leave(int sizeBytes)
+    {
+        Interlocked.Decrement(ref _requests);
+        Interlocked.Add(ref _bytes, -sizeBytes);
+    }
+
+    internal readonly struct Permit(Admission admission, int sizeBytes) : IDisposable
+    {
+        public void Dispose() => admission.Leave(sizeBytes);
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Delivers answers back to back on a few pool threads, so that the server can send many responses together. The event loop and the
+/// sockets between members use the same pool. A backlog therefore waits here, where it cannot delay heartbeats.
+/// </summary>
+/// <param name="maxThreads">The maximum number of threads that deliver answers at the same time.</param>
+/// <param name="time">Measures how long a batch has run.</param>
+/// <param name="schedule">Adds a work item to the end of the thread pool's queue.</param>
+internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IThreadPoolWorkItem> schedule) : IThreadPoolWorkItem
+{
+    /// <summary>After this time, a batch returns its thread to the pool.</summary>
+    public static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(2);
+
+    // The backlog per thread above which another thread is started.
+    private const int AnswersPerThread = 64;
+
+    private readonly ConcurrentQueue<(LocalRequest Request, LocalAnswer Answer)> _answers = new();
+    private int _waiting;
+    private int _threads;
+
+    public AnswerBatches()
+        : this(Environment.ProcessorCount, TimeProvider.System, Schedule)
+    {
+    }
+
+    /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
+    public void Add(LocalRequest request, in LocalAnswer answer)
+    {
+        _answers.Enqueue((request, answer));
+        var waiting = Interlocked.Increment(ref _waiting);
+        var threads = Volatile.Read(ref _threads);
+        if (threads == 0 || (threads < maxThreads && waiting > threads * AnswersPerThread)) TryStart(threads);
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        var startedAt = time.GetTimestamp();
+        while (_answers.TryDequeue(out var next))
+        {
+            Interlocked.Decrement(ref _waiting);
+            next.Request.Deliver(next.Answer);
+            if (time.GetElapsedTime(startedAt) < TimeSlice) continue;
+            schedule(this);
+            return;
+        }
+
+        // Check the queue again, because a concurrent Add may have seen this thread as running and not started another.
+        if (Interlocked.Decrement(ref _threads) == 0 && !_answers.IsEmpty) TryStart(0);
+    }
+
+    private static void Schedule(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+
+    private void TryStart(int threads)
+    {
+        if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads) schedule(this);
+    }
+}

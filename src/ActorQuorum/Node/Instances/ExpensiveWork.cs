@@ -1,0 +1,30 @@
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Runs a limited number of long computations, each on its own thread. On the thread pool, they would delay the event loop and the
+/// sockets between members, and could cause an election.
+/// </summary>
+#pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
+internal sealed class ExpensiveWork(int maxThreads)
+#pragma warning restore CA1001
+{
+    private readonly SemaphoreSlim _slots = new(maxThreads);
+
+    public static Task<T> RunOnNewThreadAsync<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Waits for a free slot, and runs <paramref name="work"/>.</summary>
+    /// <exception cref="TimeoutException">No slot became free within <paramref name="maxWait"/>.</exception>
+    public async Task<T> RunAsync<T>(Func<T> work, TimeSpan maxWait, CancellationToken cancellationToken)
+    {
+        if (!await _slots.WaitAsync(maxWait, cancellationToken).ConfigureAwait(false)) throw new TimeoutException();
+        try
+        {
+            return await RunOnNewThreadAsync(work).ConfigureAwait(false);
+        }
+        finally
+        {
+            _slots.Release();
+        }
+    }
+}

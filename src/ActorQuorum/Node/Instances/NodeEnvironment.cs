@@ -1,0 +1,109 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Actors;
+using ActorQuorum.Compatibility.Frames;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Hosting;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using Akka.Actor;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// The environment for the actors of one node instance: their own actor system, disk threads, and the connections to the other members.
+/// </summary>
+internal sealed class NodeEnvironment : IAsyncDisposable
+{
+    private readonly ConcurrentBag<DiskThread> _disks = [];
+    private readonly RemotePeers _peers;
+    private readonly ActorSystem _system;
+    private NodeActors? _actors;
+
+    private NodeEnvironment(NodeServices services, ActorSystem system, PeerOptions peers)
+    {
+        _system = system;
+        _peers = new(
+            system, peers with { AcceptsUnknownPeers = () => _actors?.View.MayNotKnowItsLeader == true },
+            services.Loggers.CreateLogger("ActorQuorum.Transport"));
+        Actors = new(system, services.Time, Lifetime, StartDisk) { GetDispatcher = NodeDispatchers.GetPath };
+    }
+
+    public NodeLifetime Lifetime { get; } = new();
+
+    public NodeContext Actors { get; }
+
+    /// <summary>The program's frame transport, if it has one.</summary>
+    public FrameNetwork? Frames { get; private init; }
+
+    public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
+
+    /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
+    /// <exception cref="IOException">The peer port is in use.</exception>
+    public static async Task<NodeEnvironment> StartAsync(
+        NodeServices services, ClusterIdentity identity, NodeStorage storage, Func<int> clusterLevel, CancellationToken cancellationToken)
+    {
+        var options = services.Options;
+        var address = HostAndPort.Parse(identity.Self.PeerAddress);
+        var frames = services.Builder.CreateFrameTransport is { } create
+            ? new FrameNetwork(create, options, services.Loggers, services.Time, identity, storage.ClusterId)
+            : null;
+
+        // Use the thread pool, because creating an actor system blocks.
+        var system = await Task.Run(() => NodeSystem.Create(new()
+        {
+            Address = address,
+            IsInsecure = options.HasInsecurePeers,
+            Runtime = options.Runtime,
+            HasStorageThread = services.Builder.Processors.Count > 0,
+            Limits = options.Limits,
+            Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
+            Frames = frames,
+            Loggers = services.Loggers,
+        }), cancellationToken).ConfigureAwait(false);
+        return new(services, system, new()
+        {
+            ClusterId = storage.ClusterId,
+            Self = identity.Self.Id,
+            Incarnation = storage.Incarnation,
+            Contact = new(identity.Self.Name, address.Host, address.Port, BirthMs: 0),
+            Peers = identity.Members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
+                .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
+            ClusterLevel = clusterLevel,
+            UnknownPeerLimit = Membership.MaxMembers,
+            FrameSizeBytes = options.Limits.FrameSizeBytes,
+            Time = services.Time,
+        }) { Frames = frames };
+    }
+
+    /// <summary>Starts accepting messages from the other members.</summary>
+    public void Open(NodeActors actors)
+    {
+        _actors = actors;
+        _peers.Start(Actors.Node);
+    }
+
+    /// <summary>Stops sending and accepting messages.</summary>
+    public void Disconnect()
+    {
+        if (_actors is not null) _peers.Stop();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Lifetime.End();
+        await _system.Terminate().ConfigureAwait(false);
+        while (_disks.TryTake(out var disk)) disk.Dispose();
+        if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private DiskThread StartDisk(string name)
+    {
+        var disk = new DiskThread(Lifetime, name);
+        _disks.Add(disk);
+        return disk;
+    }
+}

@@ -1,0 +1,150 @@
+using System.Diagnostics.Metrics;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Publishes a node's counters through System.Diagnostics.Metrics (docs/reference/metrics.md). All instruments except the
+/// histograms are observable. The meter's scope is the node, which distinguishes nodes in the same process.
+/// </summary>
+internal sealed class NodeInstruments : IDisposable
+{
+    public const string MeterName = "ActorQuorum";
+
+    private readonly Meter _meter;
+    private readonly Func<NodeActors> _actors;
+
+    /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
+    public NodeInstruments(object scope, string node, NodeTally tally, Func<NodeActors> actors)
+    {
+        _meter = CreateMeter(MeterName, scope, node);
+        _actors = actors;
+        AddConsensusInstruments(tally);
+        AddRequestInstruments(tally);
+        AddStorageInstruments(tally);
+        AddPeerInstruments(tally);
+    }
+
+    private NodeView View => _actors().View;
+
+    public static Meter CreateMeter(string name, object scope, string node) => new(new MeterOptions(name)
+    {
+        Version = ProductVersion.Text,
+        Tags = [new("node", node)],
+        Scope = scope,
+    });
+
+    public void Dispose() => _meter.Dispose();
+
+    private void AddConsensusInstruments(NodeTally tally)
+    {
+        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => tally.ElectionsStarted);
+        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
+        Counter("actorquorum.leader.changes", "{term}", "Terms in which this node learned of a leader.", () => tally.LeaderChanges);
+        Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
+        Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
+        Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
+        Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
+        Counter(
+            "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
+            () => tally.Commits);
+        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => tally.Applied);
+        Gauge("actorquorum.commit.index", "{entry}", "The last entry known to be committed.", () => View.Core.CommitIndex);
+        Gauge("actorquorum.applied.index", "{entry}", "The last entry applied.", () => View.State.AppliedIndex);
+        Gauge("actorquorum.last.index", "{entry}", "The last entry of the log.", () => View.Core.LastIndex);
+        Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View));
+        Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.State.View.Revision);
+        Gauge(
+            "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.",
+            () => Math.Max(0, View.State.View.Compacted));
+    }
+
+    private void AddRequestInstruments(NodeTally tally)
+    {
+        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
+        Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients.", () =>
+        [
+            new(tally.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
+            new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
+        ]);
+        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
+        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
+        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
+        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
+        Counter(
+            "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
+            () => tally.ReceivedForwarded);
+        Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => MeasureFailures(tally));
+        Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().Pending.Count);
+        Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().Pending.WaitingCount);
+        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MeasureMailboxes(_actors()));
+        tally.ProposalSeconds.Instrument =
+            Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
+    }
+
+    private void AddStorageInstruments(NodeTally tally)
+    {
+        Gauge("actorquorum.log.size", "By", "Size of the log.", () => View.LogSizeBytes);
+        Gauge(
+            "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
+            () => View.State.SizeBytes);
+        Gauge("actorquorum.state.quota", "By", "Size of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge(
+            "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
+            () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
+        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of each flush of the log.");
+        tally.BatchEntries = _meter.CreateHistogram(
+            "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
+            new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
+    }
+
+    private void AddPeerInstruments(NodeTally tally)
+    {
+        Counters("actorquorum.peer.messages.sent", "{message}", "Messages sent to a member.", () => MeasurePeers(tally, peer => peer.Sent));
+        Counters(
+            "actorquorum.peer.messages.dropped", "{message}", "Messages to a member that were not sent.",
+            () => MeasurePeers(tally, peer => peer.Dropped));
+        Counters(
+            "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.",
+            () => MeasurePeers(tally, peer => peer.ConnectionsLost));
+        Gauges(
+            "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
+            () => MeasurePeers(tally, peer => _actors().Setup.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+        Gauges(
+            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member.",
+            () => MeasurePeers(tally, peer => _actors().Setup.Peers.MeasureQueue(peer.Id).Messages));
+        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
+    }
+
+    private static long Lag(NodeView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
+
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
+        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+
+    private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
+
+    private static IEnumerable<Measurement<long>> MeasureMailboxes(NodeActors actors) => actors.Context.Mailboxes.Select(
+        mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));
+
+    private static IEnumerable<Measurement<long>> MeasurePeers(NodeTally tally, Func<PeerTally, long> value) =>
+        tally.Peers.Select(peer => new Measurement<long>(value(peer), peer.Tag));
+
+    private void Counter(string name, string unit, string description, Func<long> value) =>
+        _meter.CreateObservableCounter(name, value, unit, description);
+
+    private void Counters(string name, string unit, string description, Func<IEnumerable<Measurement<long>>> values) =>
+        _meter.CreateObservableCounter(name, values, unit, description);
+
+    private void Gauge(string name, string unit, string description, Func<long> value) =>
+        _meter.CreateObservableGauge(name, value, unit, description);
+
+    private void Gauges(string name, string unit, string description, Func<IEnumerable<Measurement<long>>> values) =>
+        _meter.CreateObservableGauge(name, values, unit, description);
+
+    private Histogram<double> Durations(string name, string description) =>
+        _meter.CreateHistogram(
+            name, "s", description, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Processors;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum;
+
+/// <summary>Configures the parts of a node that are defined in code, such as processors.</summary>
+public sealed partial class QuorumBuilder
+{
+    private readonly Dictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
+
+    internal bool StopsHostOnFailure { get; private set; }
+
+    /// <summary>
+    /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
+    /// (docs/guides/write-a-processor.md).
+    /// </summary>
+    /// <param name="name">
+    /// The name: 1 to 64 letters, digits, dots, dashes or underscores. Use a new name whenever the handler's behavior changes.
+    /// </param>
+    /// <param name="handler">The function that executes a command. It must be deterministic.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
+    /// <exception cref="InvalidOperationException">There are already 256 processors, which is the maximum.</exception>
+    public QuorumBuilder AddProcessor(string name, ProcessorHandler handler)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(handler);
+        if (ProcessorSet.ValidateName(name) is { } why) throw new ArgumentException(why, nameof(name));
+        if (_processors.ContainsKey(name)) throw new ArgumentException($"The processor '{name}' was already added.", nameof(name));
+        if (_processors.Count == ProcessorSet.MaxCount)
+        {
+            throw new InvalidOperationException(
+                $"A node can have at most {ProcessorSet.MaxCount} processors, so '{name}' was not added. "
+                + "Handle several kinds of commands in one processor.");
+        }
+
+        _processors.Add(name, handler);
+        return this;
+    }
+
+    /// <summary>Stops the program's generic host when the node stops itself after an error. By default, the host continues.</summary>
+    /// <returns>This builder.</returns>
+    public QuorumBuilder StopHostWhenNodeFails()
+    {
+        StopsHostOnFailure = true;
+        return this;
+    }
+
+    internal IReadOnlyDictionary<string, ProcessorHandler> Processors => _processors;
+
+    internal ProcessorSet ToProcessors(string node, ILogger logger) => new(_processors, (name, index, cause) => logger.LogWarning(
+        cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index));
+}

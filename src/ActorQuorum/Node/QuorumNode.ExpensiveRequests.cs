@@ -1,0 +1,56 @@
+using ActorQuorum.Node.Instances;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum;
+
+/// <content>Keeps requests that visit many keys from delaying other requests.</content>
+public sealed partial class QuorumNode
+{
+    // At least two threads, so that a single long query does not block the others.
+    private readonly ExpensiveWork _expensiveQueries = new(Math.Max(2, Environment.ProcessorCount - 1));
+
+    // Commands are applied in log order. Expensive ones therefore wait here, where cheap ones can overtake them.
+#pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
+    private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
+#pragma warning restore CA2213
+
+    private async Task<CommandResult> QueryExpensiveAsync(
+        KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _expensiveQueries
+                .RunAsync(() => view.RefuseIfExcessive(query) ?? view.Query(query), _options.Limits.RequestTimeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw TooManyExpensiveRequests();
+        }
+    }
+
+    private async Task<CommandResult> ProposeExpensiveAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        if (!await _expensiveWriteSlot.WaitAsync(_options.Limits.RequestTimeout, cancellationToken).ConfigureAwait(false))
+            throw TooManyExpensiveRequests();
+        try
+        {
+            // The read also waits for committed commands whose callers have given up, so those commands cannot pile up in the log.
+            using var read = _instance.Ask(RequestKind.Query, Consistency.Linearizable, default, null, cancellationToken);
+            var view = (await read.Task.ConfigureAwait(false)).View!;
+            if (await ExpensiveWork.RunOnNewThreadAsync(() => view.RefuseIfExcessive(command)).ConfigureAwait(false) is { } refusal)
+                return refusal;
+            cancellationToken.ThrowIfCancellationRequested();
+            using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, null, cancellationToken);
+            return (await request.Task.ConfigureAwait(false)).Result!;
+        }
+        finally
+        {
+            _expensiveWriteSlot.Release();
+        }
+    }
+
+    private QuorumException TooManyExpensiveRequests() =>
+        Refused(QuorumError.Overloaded, "overloaded: too many expensive requests are waiting on this node; retry, or use smaller ranges");
+}

@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Core;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum;
+
+/// <content>Membership changes.</content>
+public sealed partial class QuorumNode : IMembershipNode
+{
+    private static readonly TimeSpan s_attachTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>The longest timeout that a log entry can hold (see <see cref="ByteReader.ReadMilliseconds"/>).</summary>
+    private static readonly TimeSpan s_maxAttachTimeout = TimeSpan.FromDays(365);
+
+    /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
+    /// <remarks>Start the new members after this method returns. If they do not catch up in time, they remain learners.</remarks>
+    /// <param name="newcomers">The new members.</param>
+    /// <param name="timeout">The time allowed for catching up, from one millisecond to one year. The default is ten minutes.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
+    /// <returns>All members.</returns>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> AttachAsync(
+        IReadOnlyCollection<MemberContact> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        var catchUpTimeout = timeout ?? s_attachTimeout;
+        ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(catchUpTimeout, s_maxAttachTimeout, nameof(timeout));
+        return ChangeMembersAsync(new AttachMembers([.. ToNewcomers(newcomers)], catchUpTimeout), cancellationToken);
+    }
+
+    /// <summary>Adds learners, which replicate the log but cannot vote until they are promoted.</summary>
+    /// <param name="newcomers">The new members.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
+    /// <returns>All members.</returns>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
+        IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), cancellationToken);
+
+    /// <summary>Turns learners that have caught up into voters.</summary>
+    /// <param name="members">The members.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
+    /// <returns>All members.</returns>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> PromoteAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync(new PromoteMembers(ToMemberIds(members)), cancellationToken);
+
+    /// <summary>Removes members in a single change. Their processes keep running, but refuse requests, until you stop them.</summary>
+    /// <param name="members">The members.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
+    /// <returns>The remaining members.</returns>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> DetachAsync(
+        IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync(new DetachMembers(ToMemberIds(members)), cancellationToken);
+
+    /// <summary>Changes the name or the addresses of a member.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="contact">The new name and addresses. An empty string keeps the current value.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
+    /// <returns>All members.</returns>
+    /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
+    public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
+        MemberId member, MemberContact contact, CancellationToken cancellationToken = default)
+    {
+        var change = new UpdateContact(member, ValidateContact(contact, isAdded: false));
+        if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
+            throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
+        return ChangeMembersAsync(change, cancellationToken);
+    }
+
+    /// <summary>Requests a membership change. Once it is committed, returns all members sorted by name.</summary>
+    internal async Task<IReadOnlyList<MemberInfo>> ChangeMembersAsync(
+        MembershipChange change, CancellationToken cancellationToken = default)
+    {
+        var command = change.Encode();
+        using var permit = Admit(command, cancellationToken);
+        using var request = _instance.Ask(RequestKind.Change, Consistency.Linearizable, command, null, cancellationToken);
+        var answer = await request.Task.ConfigureAwait(false);
+        if (!MembershipEncoding.TryDecode(answer.Result!.Payload.Span, out var membership))
+            throw Refused(
+                QuorumError.OutcomeUnknown,
+                "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");
+        return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+    }
+
+    private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberContact> newcomers)
+    {
+        ArgumentNullException.ThrowIfNull(newcomers);
+        if (newcomers.Count > Membership.MaxMembers)
+            throw Refused(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
+        foreach (var newcomer in newcomers)
+        {
+            var contact = ValidateContact(newcomer, isAdded: true);
+            if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
+                throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
+            yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.PeerAddress), contact);
+        }
+    }
+
+    private ImmutableArray<MemberId> ToMemberIds(IReadOnlyCollection<MemberId> members)
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        return members.Count <= Membership.MaxMembers
+            ? [.. members]
+            : throw Refused(
+                QuorumError.NoSuchMember,
+                $"the request contains {members.Count} members, but a cluster has at most {Membership.MaxMembers}");
+    }
+
+    /// <summary>Applies the same rules as the configuration file, so that no invalid name or address ever reaches the log.</summary>
+    private static MemberContact ValidateContact(MemberContact member, bool isAdded)
+    {
+        ArgumentNullException.ThrowIfNull(member);
+        if (member.Name.Length > 0 && MembersReader.ValidateName(member.Name) is { } why)
+            throw new ArgumentException($"The member's name {why}", nameof(member));
+        foreach (var address in (string[])[member.PeerAddress, member.ClientAddress])
+            if (address.Length > 0 && !MembersReader.IsHostAndPort(address))
+                throw new ArgumentException(
+                    $"A member's address must be host:port with a port from 1 to 65535, such as 127.0.0.1:7101, but is \"{address}\".",
+                    nameof(member));
+        if (isAdded && member.PeerAddress.Length == 0)
+            throw new ArgumentException("A new member needs a peer address.", nameof(member));
+        return member;
+    }
+}

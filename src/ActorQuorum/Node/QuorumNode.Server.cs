@@ -1,0 +1,26 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Watches;
+
+namespace ActorQuorum;
+
+/// <content>Capabilities used only by the client-facing server.</content>
+public sealed partial class QuorumNode : IServedNode
+{
+    AuthState IServedNode.Auth => _instance.Auth;
+
+    bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
+
+    MemoryBudget IServedNode.Memory => _services.Memory;
+
+    string IServedNode.DataDirectory => _options.Storage == StorageKind.Disk ? Path.GetFullPath(_options.DataDirectory) : "";
+
+    bool IServedNode.UsesPeerTls => _options.Akka?.GetBoolean("akka.remote.socket.tls.enabled") == true;
+
+    WatchHub IServedNode.Watches => _instance.Watches;
+
+    Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
+}

@@ -1,0 +1,190 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using ActorQuorum.Configuration;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Node;
+using ActorQuorum.Node.Instances;
+using ActorQuorum.NodeState;
+using ActorQuorum.Requests;
+using ActorQuorum.Roles;
+using ActorQuorum.StateMachine.Processors;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum;
+
+/// <summary>A node of a cluster, running in this process.</summary>
+/// <remarks>If the node leaves its cluster or is reset, it restarts internally. This object remains valid.</remarks>
+public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposable
+{
+    private readonly NodeServices _services;
+    private readonly NodeOptions _options;
+    private readonly Admission _admission;
+    private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _stopGate = new();
+    private NodeInstruments? _instruments;
+    private Task? _stopping;
+    private volatile NodeInstance _instance = null!;
+
+    private QuorumNode(NodeServices services)
+    {
+        _services = services with { Origin = this };
+        _options = services.Options;
+        _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
+    }
+
+    /// <inheritdoc/>
+    public NodeStatus Status => _instance.Status;
+
+    /// <inheritdoc/>
+    public Task Completion => _completion.Task;
+
+    /// <summary>Completes when no role script is running or waiting.</summary>
+    internal Task ScriptsEnded => _services.Roles.Idle;
+
+    /// <summary>Starts a node that has no processors.</summary>
+    [System.Runtime.CompilerServices.OverloadResolutionPriority(-1)] // A null argument fits the other overload too.
+    public static Task<QuorumNode> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return StartAsync(options, new QuorumBuilder(), loggers, cancellationToken);
+    }
+
+    internal static async Task<QuorumNode> StartAsync(
+        NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, CancellationToken cancellationToken)
+    {
+        ThrowIfConstantElection(options);
+        var roles = RoleScripts.Create(
+            options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
+        var services = new NodeServices(options, loggers, builder, roles);
+        foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
+        var node = new QuorumNode(services);
+        try
+        {
+            await node.StartInstanceAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            await roles.StopAsync().ConfigureAwait(false);
+            throw;
+        }
+
+        node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors);
+        return node;
+    }
+
+    Task<NodeInspection> IServedNode.InspectAsync(CancellationToken cancellationToken) => InspectAsync(cancellationToken);
+
+    Task<ClusterSurvey> IServedNode.SurveyAsync(CancellationToken cancellationToken) => _instance.SurveyAsync(cancellationToken);
+
+    /// <inheritdoc cref="IServedNode.InspectAsync"/>
+    internal Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
+
+    /// <summary>Hands leadership over to the most up-to-date follower, if one can catch up in time.</summary>
+    /// <param name="timeout">The maximum time to try.</param>
+    /// <returns>Whether this node is no longer the leader.</returns>
+    public Task<bool> HandOverAsync(TimeSpan timeout) => _instance.HandOverAsync(timeout);
+
+    Task<bool> IServedNode.HandOverAsync(MemberId successor, TimeSpan timeout) => _instance.HandOverAsync(timeout, successor);
+
+    /// <summary>
+    /// Stops the node, which refuses new requests, fails the pending ones and closes its log. If the node was the leader, its
+    /// <c>roles.on-follower</c> script runs to completion.
+    /// </summary>
+    /// <returns>A task that completes when everything is closed.</returns>
+    public Task StopAsync()
+    {
+        lock (_stopGate) return _stopping ??= StopCoreAsync();
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
+
+    /// <summary>Stops the node, and blocks the thread until it has stopped. Use <see cref="DisposeAsync"/> instead if you can.</summary>
+    public void Dispose() => Task.Run(StopAsync).GetAwaiter().GetResult();
+
+    /// <summary>Returns a random number, for example for a cluster id.</summary>
+    internal static ulong NewId() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+
+    private static void ThrowIfConstantElection(NodeOptions options)
+    {
+        if (options.Election.Protocol == ElectionProtocol.Constant)
+        {
+            throw new InvalidOperationException(
+                "election.protocol = constant needs a VotingNode: call VotingNode.StartAsync(VotingNodeOptions.From(options), loggers).");
+        }
+    }
+
+    private Admission.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    {
+        ProcessorRun.ThrowIfInHandler();
+        if (payload.Length > _options.Limits.RequestSizeBytes)
+            throw Refused(
+                QuorumError.TooLarge, $"a request of {payload.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
+        cancellationToken.ThrowIfCancellationRequested();
+        return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
+    }
+
+    private QuorumException Refused(QuorumError error, string message)
+    {
+        _services.Tally.RecordFailure(error);
+        return new QuorumException(error, message);
+    }
+
+    private async Task StopCoreAsync()
+    {
+        // Wait for any restart in progress. The gate is never released, so no new instance can start.
+        await _restartGate.WaitAsync().ConfigureAwait(false);
+        var instance = _instance;
+
+        // Give up leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
+        _ended.TrySetResult();
+        instance.BeginShutdown(ShutdownReason.Stop);
+        var scripts = _services.Roles.StopAsync();
+        await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
+        instance.MarkAsLast();
+        _instruments?.Dispose();
+
+        // Fault Completion if the log could not be closed. WatchAsync may already have done so.
+        if (instance.Completion.Exception?.InnerException is { } cause) _completion.TrySetException(cause);
+        else _completion.TrySetResult();
+        await scripts.ConfigureAwait(false);
+    }
+
+    private async Task StartInstanceAsync(CancellationToken cancellationToken)
+    {
+        var instance = await NodeInstance.StartAsync(
+            _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
+            isRestart: _instance is not null, cancellationToken).ConfigureAwait(false);
+        _instance = instance;
+        _ = WatchAsync(instance);
+
+        // Notify RoleChanges readers again, because they may have read the role of the previous instance.
+        NotifyRoleReaders();
+    }
+
+    /// <summary>Stops the node and faults <see cref="Completion"/> if the instance fails.</summary>
+    private async Task WatchAsync(NodeInstance instance)
+    {
+        try
+        {
+            await instance.Completion.ConfigureAwait(false);
+        }
+#pragma warning disable CA1031 // Any exception stops the node.
+        catch (Exception cause)
+#pragma warning restore CA1031
+        {
+            await FailAsync(cause).ConfigureAwait(false);
+        }
+    }
+
+    private Task FailAsync(Exception cause)
+    {
+        _services.Logger.LogCritical(cause, "{Node} is stopping: {Cause}", _options.Name, cause.Message);
+        _completion.TrySetException(cause);
+        _ended.TrySetResult();
+        return StopAsync();
+    }
+}

@@ -1,0 +1,33 @@
+using System.Buffers.Binary;
+
+namespace ActorQuorum.Platform;
+
+/// <summary>
+/// The feature levels (docs/feature-levels.md). A cluster's level is stored in its log, and says which commands, formats and messages
+/// its members may use.
+/// </summary>
+internal static class FeatureLevel
+{
+    /// <summary>The level of a log without a level entry, and of a member that reports no level.</summary>
+    public const int Initial = 1;
+
+    /// <summary>The first level at which leaders record the remaining time of leases.</summary>
+    public const int LeaseTimes = 3;
+
+    /// <summary>The highest level that this release supports.</summary>
+    public const int Current = 3;
+
+    /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
+    public const int Unknown = int.MaxValue;
+
+    /// <summary>Encodes the payload of a level entry.</summary>
+    public static byte[] Encode(int level)
+    {
+        var payload = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(payload, level);
+        return payload;
+    }
+
+    public static int Decode(ReadOnlySpan<byte> payload) =>
+        BinaryPrimitives.TryReadInt32LittleEndian(payload, out var level) ? level : Unknown;
+}

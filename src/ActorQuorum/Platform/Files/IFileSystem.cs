@@ -1,0 +1,71 @@
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>The file operations that the log and snapshots need. The simulator's implementation injects disk faults.</summary>
+internal interface IFileSystem
+{
+    /// <summary>Durably creates <paramref name="directory"/> and its missing parents.</summary>
+    void CreateDirectory(string directory);
+
+    /// <summary>Returns the names (not paths) of the files in <paramref name="directory"/>, in ordinal order.</summary>
+    IReadOnlyList<string> List(string directory);
+
+    /// <summary>Returns the names (not paths) of the directories in <paramref name="directory"/>, in ordinal order.</summary>
+    IReadOnlyList<string> ListDirectories(string directory);
+
+    /// <summary>
+    /// Opens a file for reading and appending. If <paramref name="create"/> is true, a missing file is created. The new file is durable
+    /// only after <see cref="FlushDirectory"/>. On Windows, a file can have only one such handle at a time.
+    /// </summary>
+    /// <exception cref="FileNotFoundException">The file is missing, and <paramref name="create"/> is false.</exception>
+    IFile Open(string path, bool create);
+
+    /// <summary>Opens a file only for reading. The file can have other readers and a writer at the same time.</summary>
+    /// <exception cref="FileNotFoundException">The file is missing.</exception>
+    IFile OpenRead(string path);
+
+    /// <summary>
+    /// Renames a file within its directory, overwriting the target if it exists. Durable only after <see cref="FlushDirectory"/>.
+    /// </summary>
+    void Rename(string from, string to);
+
+    /// <summary>Deletes a file if it exists. Durable only after <see cref="FlushDirectory"/>.</summary>
+    void Delete(string path);
+
+    /// <summary>Makes the creations, renames and deletions in <paramref name="directory"/> durable.</summary>
+    void FlushDirectory(string directory);
+
+    long GetFreeBytes(string directory);
+
+    /// <summary>
+    /// Locks the file at <paramref name="path"/> until the result is disposed or the process dies. Returns null if it is already locked, by
+    /// another process or by this one.
+    /// </summary>
+    IDisposable? TryLock(string path);
+}
+
+internal interface IFile : IDisposable
+{
+    /// <summary>The length of the file in bytes, excluding preallocated space.</summary>
+    long Length { get; }
+
+    /// <summary>Appends bytes. They are durable only after <see cref="Flush"/>. A failed call may have written some of them.</summary>
+    /// <exception cref="DiskFullException">The disk is full.</exception>
+    void Append(ReadOnlySpan<byte> bytes);
+
+    /// <summary>
+    /// Preallocates space by writing zeros after the content. Later appends overwrite the zeros without changing the file size, so a
+    /// flush does not have to write metadata. After a crash, the file may still end with the zeros. Does nothing if the disk is full.
+    /// </summary>
+    void Preallocate(int bytes);
+
+    /// <summary>Removes unused preallocated space. Durable only after <see cref="Flush"/>.</summary>
+    void Trim();
+
+    /// <summary>
+    /// Reads at <paramref name="offset"/>. Returns the number of bytes read, which is less than requested only at the end of the file.
+    /// </summary>
+    int Read(long offset, Span<byte> into);
+
+    /// <summary>Makes all appended bytes durable (fdatasync). After a failure, the file must not be used again.</summary>
+    void Flush();
+}

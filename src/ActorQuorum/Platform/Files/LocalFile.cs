@@ -1,0 +1,112 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace ActorQuorum.Platform.Files;
+
+internal sealed class LocalFile : IFile
+{
+    private static readonly int[] DiskFullCodes =
+        OperatingSystem.IsWindows() ? [unchecked((int)0x80070070), unchecked((int)0x80070027)]
+        : OperatingSystem.IsLinux() ? [28, 122] // ENOSPC, EDQUOT
+        : [28, 69];
+
+    private static readonly byte[] Zeros = new byte[64 << 10];
+
+    private readonly FileStream _stream;
+    private readonly SafeFileHandle _handle;
+    private readonly string _path;
+    private bool _isPreallocated;
+
+    public LocalFile(string path, bool create)
+        : this(path, PrivateFiles.Open(path, create ? FileMode.OpenOrCreate : FileMode.Open, FileShare.Read | FileShare.Delete))
+    {
+    }
+
+    private LocalFile(string path, FileStream stream)
+    {
+        _path = path;
+        _stream = stream;
+        _handle = stream.SafeFileHandle;
+        try
+        {
+            Length = RandomAccess.GetLength(_handle);
+        }
+        catch (NotSupportedException e)
+        {
+            _stream.Dispose();
+            throw new IOException($"{path} is a pipe or a device, not a regular file.", e);
+        }
+    }
+
+    public static LocalFile OpenRead(string path) =>
+        new(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
+
+    public long Length { get; private set; }
+
+    public void Append(ReadOnlySpan<byte> bytes)
+    {
+        Write(bytes, Length);
+        Length += bytes.Length;
+    }
+
+    public void Preallocate(int bytes)
+    {
+        _isPreallocated = true;
+        try
+        {
+            for (int written = 0; written < bytes; written += Zeros.Length)
+                Write(Zeros.AsSpan(0, Math.Min(Zeros.Length, bytes - written)), Length + written);
+        }
+        catch (DiskFullException)
+        {
+            // Release the partial preallocation. The next append may still fit.
+            Trim();
+        }
+    }
+
+    public void Trim()
+    {
+        if (_isPreallocated) RandomAccess.SetLength(_handle, Length);
+        _isPreallocated = false;
+    }
+
+    public int Read(long offset, Span<byte> into)
+    {
+        int total = 0;
+        while (total < into.Length)
+        {
+            int read = RandomAccess.Read(_handle, into[total..], offset + total);
+            if (read == 0)
+                break;
+            total += read;
+        }
+
+        return total;
+    }
+
+    public void Flush()
+    {
+        try
+        {
+            PlatformCalls.FlushData(_handle, _path);
+        }
+        catch (IOException failure) when (DiskFullCodes.Contains(failure.HResult))
+        {
+            // Some file systems report a full disk only when they flush.
+            throw new DiskFullException(_path, failure);
+        }
+    }
+
+    public void Dispose() => _stream.Dispose();
+
+    private void Write(ReadOnlySpan<byte> bytes, long offset)
+    {
+        try
+        {
+            RandomAccess.Write(_handle, bytes, offset);
+        }
+        catch (IOException failure) when (DiskFullCodes.Contains(failure.HResult))
+        {
+            throw new DiskFullException(_path, failure);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+namespace ActorQuorum.Platform.Files;
+
+#pragma warning disable AQ0100 // The base types are obsolete for programs, which can still catch them.
+
+/// <summary>Thrown when data that was already on disk is missing or damaged. The node does not start.</summary>
+internal sealed class StorageDamagedException : Storage.StorageDamagedException
+{
+    public StorageDamagedException(string file, long offset, string problem)
+        : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash cannot cause this damage, and acknowledged entries "
+            + "may be lost. Restore the data directory from a copy, or move it away and let this node join again with an empty one. "
+            + "Do not repair the file by hand.")
+    {
+        File = file;
+        Offset = offset;
+    }
+}
+
+/// <summary>Thrown when a node cannot use its data directory, because it is locked, incomplete, or belongs to another node.</summary>
+internal sealed class DataDirectoryException : Storage.DataDirectoryException
+{
+    public DataDirectoryException(string message, Exception? innerException = null)
+        : base(message, innerException)
+    {
+    }
+
+    /// <summary>Whether a running node has locked the directory.</summary>
+    internal bool IsInUse { get; init; }
+}
+
+/// <summary>Thrown when a newer version wrote a file in a format that this version cannot read.</summary>
+internal sealed class NewerFormatException : Storage.NewerFormatException
+{
+    public NewerFormatException(string file, long offset, string problem)
+        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
+            + "Use that version or a later one. Nothing was changed.")
+    {
+    }
+}
+
+internal sealed class DiskFullException : Storage.DiskFullException
+{
+    public DiskFullException(string file, Exception? innerException = null)
+        : base($"The disk is full: {file} cannot grow. Free some space, then start the node again.", innerException)
+    {
+    }
+}
+
+/// <summary>Thrown when a snapshot is incomplete or damaged, or is not a snapshot. Nothing was changed.</summary>
+internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedException
+{
+    public SnapshotDamagedException(string file, long offset, string problem)
+        : base($"The snapshot {file} is damaged at offset {offset}: {problem}. Use another copy. Nothing was changed.")
+    {
+        File = file;
+        Offset = offset;
+        Problem = problem;
+    }
+}

@@ -1,0 +1,81 @@
+using System.Diagnostics.Metrics;
+
+namespace ActorQuorum.Platform.Metrics;
+
+internal enum MetricKind
+{
+    Counter,
+    Gauge,
+    Histogram,
+}
+
+/// <summary>The values of an instrument, one for each set of tags. Recording allocates memory only for a new set of tags.</summary>
+internal sealed class MetricFamily
+{
+    // Bounds memory use if a bug produces unlimited tag values. Additional tag sets share one overflow series.
+    private const int MaxSeries = 512;
+
+    private readonly Instrument _instrument;
+    private readonly MetricKind _kind;
+    private readonly double[] _bounds;
+    private readonly Lock _gate = new();
+    private readonly List<MetricSeries> _series = [];
+
+    public MetricFamily(Instrument instrument)
+    {
+        _instrument = instrument;
+        _kind = instrument switch
+        {
+            Histogram<double> or Histogram<long> => MetricKind.Histogram,
+            Counter<long> or ObservableCounter<long> => MetricKind.Counter,
+            _ => MetricKind.Gauge,
+        };
+        _bounds = instrument switch
+        {
+            Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds],
+            Histogram<long> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds.Select(bound => (double)bound)],
+            _ => [],
+        };
+    }
+
+    public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        lock (_gate)
+        {
+            var series = Find(tags);
+            if (_kind == MetricKind.Histogram) series.Observe(value, _bounds);
+            else if (_instrument.IsObservable) series.Value = value;
+            else series.Value += value;
+        }
+    }
+
+    /// <summary>Clears an observable instrument's values before a collection. Its callback then reports the current values.</summary>
+    public void BeginCollecting()
+    {
+        if (!_instrument.IsObservable) return;
+        lock (_gate) _series.Clear();
+    }
+
+    public MetricFamilySnapshot Snapshot()
+    {
+        lock (_gate)
+        {
+            return new(
+                _instrument.Name, _instrument.Unit ?? "", _instrument.Description ?? "", _kind, _bounds,
+                [.. _series.Select(series => series.Snapshot())]);
+        }
+    }
+
+    private MetricSeries Find(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        foreach (var series in _series)
+            if (series.HasTags(tags))
+                return series;
+        var added = _series.Count < MaxSeries ? new MetricSeries(tags.ToArray(), _bounds.Length) : Overflow();
+        if (!_series.Contains(added)) _series.Add(added);
+        return added;
+    }
+
+    private MetricSeries Overflow() =>
+        _series[^1].IsOverflow ? _series[^1] : new MetricSeries([new("overflow", "true")], _bounds.Length) { IsOverflow = true };
+}

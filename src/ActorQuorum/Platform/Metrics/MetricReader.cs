@@ -1,0 +1,49 @@
+using System.Diagnostics.Metrics;
+
+namespace ActorQuorum.Platform.Metrics;
+
+/// <summary>Collects the instruments of one node. It ignores meters with another scope.</summary>
+internal sealed class MetricReader : IDisposable
+{
+    private readonly MeterListener _listener = new();
+    private readonly Lock _gate = new();
+    private readonly Lock _collectLock = new();
+    private readonly Dictionary<Instrument, MetricFamily> _families = [];
+
+    public MetricReader(object scope)
+    {
+        _listener.InstrumentPublished = (instrument, listener) =>
+        {
+            if (!ReferenceEquals(instrument.Meter.Scope, scope)) return;
+            var family = new MetricFamily(instrument);
+            lock (_gate) _families.Add(instrument, family);
+            listener.EnableMeasurementEvents(instrument, family);
+        };
+        _listener.MeasurementsCompleted = (instrument, _) =>
+        {
+            lock (_gate) _families.Remove(instrument);
+        };
+        _listener.SetMeasurementEventCallback<long>(static (_, value, tags, family) => ((MetricFamily)family!).Record(value, tags));
+        _listener.SetMeasurementEventCallback<double>(static (_, value, tags, family) => ((MetricFamily)family!).Record(value, tags));
+        _listener.Start();
+    }
+
+    /// <summary>
+    /// Returns all current values, sorted by name. Only one collection runs at a time, because each one clears the observed values first.
+    /// </summary>
+    public IReadOnlyList<MetricFamilySnapshot> Collect()
+    {
+        lock (_collectLock) return CollectLocked();
+    }
+
+    public void Dispose() => _listener.Dispose();
+
+    private IReadOnlyList<MetricFamilySnapshot> CollectLocked()
+    {
+        MetricFamily[] families;
+        lock (_gate) families = [.. _families.Values];
+        foreach (var family in families) family.BeginCollecting();
+        _listener.RecordObservableInstruments();
+        return [.. families.Select(family => family.Snapshot()).OrderBy(family => family.Name, StringComparer.Ordinal)];
+    }
+}

@@ -1,0 +1,57 @@
+namespace ActorQuorum.Platform.Threads;
+
+/// <summary>A thread that writes and flushes, so that no actor waits for the disk.</summary>
+internal sealed class DiskThread : IDiskThread, IDisposable
+{
+    private readonly NodeLifetime _lifetime;
+    private readonly Thread _thread;
+
+    /// <summary>Signals a new job. A SemaphoreSlim would spin before blocking, which wastes CPU time on long waits.</summary>
+    private readonly AutoResetEvent _hasJob = new(false);
+    private (Action Write, Action Flush, Action Done) _job;
+    private volatile bool _isDisposed;
+
+    public DiskThread(NodeLifetime lifetime, string name)
+    {
+        _lifetime = lifetime;
+        _thread = new Thread(Work) { IsBackground = true, Name = $"actorquorum {name}" };
+        _thread.Start();
+    }
+
+    public void Run(Action write, Action flush, Action done)
+    {
+        if (_isDisposed) return;
+        _job = (write, flush, done);
+        _hasJob.Set();
+    }
+
+    /// <summary>Waits for the current job to finish. Later jobs are ignored.</summary>
+    public void Dispose()
+    {
+        if (_isDisposed) return;
+        _isDisposed = true;
+        _hasJob.Set();
+        if (Thread.CurrentThread == _thread) return;
+        _thread.Join();
+        _hasJob.Dispose();
+    }
+
+    private void Work()
+    {
+        while (true)
+        {
+            _hasJob.WaitOne();
+            if (_isDisposed) return;
+            _lifetime.Guard(RunJob);
+        }
+    }
+
+    private void RunJob()
+    {
+        var (write, flush, done) = _job;
+        _job = default;
+        write();
+        flush();
+        done();
+    }
+}

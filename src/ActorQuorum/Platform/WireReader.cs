@@ -1,0 +1,166 @@
+namespace ActorQuorum.Platform;
+
+/// <summary>
+/// Reads protobuf fields in place, unlike the generated parsers, which copy every byte field. The value of a put is therefore copied
+/// only once, from the network, and then shared by the log and the store. Malformed input does not throw: it sets
+/// <see cref="IsDamaged"/>, and no more fields are returned.
+/// </summary>
+internal ref struct WireReader(ReadOnlySpan<byte> bytes)
+{
+    // The maximum nesting depth of protobuf groups. The generated parsers have the same limit.
+    private const int GroupDepthLimit = 100;
+
+    private readonly ReadOnlySpan<byte> _bytes = bytes;
+    private int _position;
+
+    /// <summary>The number and wire type of the current field.</summary>
+    public uint Tag { get; private set; }
+
+    /// <summary>Whether the bytes are not a valid protobuf message.</summary>
+    public bool IsDamaged { get; private set; }
+
+    public static uint MakeTag(int field, WireType type) => ((uint)field << 3) | (uint)type;
+
+    /// <summary>
+    /// Whether a message has more than <paramref name="maxFields"/> fields. This check protects the generated parsers, which copy the
+    /// previous content of a oneof field each time the field is repeated. A crafted 1 MB request could make them copy more than 100 GB.
+    /// </summary>
+    public static bool ExceedsFieldCount(ReadOnlySpan<byte> message, int maxFields)
+    {
+        var reader = new WireReader(message);
+        for (var count = 0; reader.Next(); reader.Skip())
+        {
+            if (++count > maxFields)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Advances to the next field. Returns false at the end, or if the message is malformed.</summary>
+    public bool Next()
+    {
+        if (IsDamaged || _position == _bytes.Length)
+        {
+            return false;
+        }
+
+        Tag = (uint)Varint();
+        if (!IsDamaged && Tag >> 3 == 0)
+        {
+            IsDamaged = true;
+        }
+
+        return !IsDamaged;
+    }
+
+    public ulong Varint()
+    {
+        ulong value = 0;
+        for (var shift = 0; shift < 70 && _position < _bytes.Length; shift += 7)
+        {
+            var next = _bytes[_position++];
+            value |= (ulong)(next & 0x7F) << (shift & 63);
+            if (next < 0x80)
+            {
+                return value;
+            }
+        }
+
+        IsDamaged = true;
+        return 0;
+    }
+
+    public long Number() => unchecked((long)Varint());
+
+    public bool Bool() => Varint() != 0;
+
+    /// <summary>Reads a bytes field as a slice of <paramref name="message"/>, which must be the buffer that is being read.</summary>
+    public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> message)
+    {
+        var length = (int)(uint)Varint();
+        if (IsDamaged || (uint)length > (uint)(_bytes.Length - _position))
+        {
+            IsDamaged = true;
+            return default;
+        }
+
+        var found = message.Slice(_position, length);
+        _position += length;
+        return found;
+    }
+
+    /// <summary>Skips the current field. A newer client can send fields that this server does not know.</summary>
+    public void Skip() => Skip(0);
+
+    private void Skip(int depth)
+    {
+        switch ((WireType)(Tag & 7))
+        {
+            case WireType.Varint:
+                Varint();
+                break;
+            case WireType.Fixed64:
+                Advance(8);
+                break;
+            case WireType.Length:
+                Advance((int)(uint)Varint());
+                break;
+            case WireType.StartGroup when depth < GroupDepthLimit:
+                SkipGroup(depth);
+                break;
+            case WireType.Fixed32:
+                Advance(4);
+                break;
+            default:
+                IsDamaged = true;
+                break;
+        }
+    }
+
+    private void SkipGroup(int depth)
+    {
+        var end = Tag - (uint)WireType.StartGroup + (uint)WireType.EndGroup;
+        while (Next())
+        {
+            if (Tag == end)
+            {
+                return;
+            }
+
+            Skip(depth + 1);
+        }
+
+        IsDamaged = true;
+    }
+
+    private void Advance(int length)
+    {
+        if (IsDamaged || (uint)length > (uint)(_bytes.Length - _position))
+        {
+            IsDamaged = true;
+            return;
+        }
+
+        _position += length;
+    }
+}
+
+/// <summary>The encoding of a protobuf field's value.</summary>
+internal enum WireType
+{
+    Varint = 0,
+
+    Fixed64 = 1,
+
+    /// <summary>A length-delimited value.</summary>
+    Length = 2,
+
+    StartGroup = 3,
+
+    EndGroup = 4,
+
+    Fixed32 = 5,
+}

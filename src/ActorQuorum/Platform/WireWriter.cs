@@ -1,0 +1,65 @@
+using System.Numerics;
+
+namespace ActorQuorum.Platform;
+
+/// <summary>Writes protobuf fields into a presized buffer. As in proto3, zeros and empty byte fields are omitted.</summary>
+internal ref struct WireWriter(Span<byte> buffer)
+{
+    private readonly Span<byte> _buffer = buffer;
+
+    public int Position { get; private set; }
+
+    public static int VarintSize(ulong value) => (BitOperations.Log2(value | 1) * 9 + 73) / 64;
+
+    /// <summary>The size of a varint field. Assumes a one-byte tag, so the field number must be below 16.</summary>
+    public static int NumberFieldSize(ulong value) => value == 0 ? 0 : 1 + VarintSize(value);
+
+    /// <summary>The size of a length-delimited field, even if it is empty. The field number must be below 16.</summary>
+    public static long LengthFieldSize(long length) => 1 + VarintSize((ulong)length) + length;
+
+    public void Number(int field, ulong value)
+    {
+        if (value != 0)
+        {
+            _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Varint);
+            Varint(value);
+        }
+    }
+
+    public void Number(int field, long value) => Number(field, unchecked((ulong)value));
+
+    public void Bytes(int field, ReadOnlySpan<byte> value)
+    {
+        if (!value.IsEmpty)
+        {
+            Length(field, value.Length);
+            value.CopyTo(_buffer[Position..]);
+            Position += value.Length;
+        }
+    }
+
+    /// <summary>Starts a message field. Write its <paramref name="length"/> bytes next.</summary>
+    public void Length(int field, int length)
+    {
+        _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Length);
+        Varint((ulong)length);
+    }
+
+    /// <summary>Writes fields that are already encoded.</summary>
+    public void Raw(ReadOnlySpan<byte> fields)
+    {
+        fields.CopyTo(_buffer[Position..]);
+        Position += fields.Length;
+    }
+
+    private void Varint(ulong value)
+    {
+        while (value >= 0x80)
+        {
+            _buffer[Position++] = (byte)(value | 0x80);
+            value >>= 7;
+        }
+
+        _buffer[Position++] = (byte)value;
+    }
+}

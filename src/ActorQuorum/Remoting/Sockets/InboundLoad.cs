@@ -1,0 +1,64 @@
+using Akka.Actor.Setup;
+
+namespace ActorQuorum.Remoting.Sockets;
+
+/// <summary>
+/// Counts the peer messages queued in an actor system's mailboxes. The transport stops reading while there are too many,
+/// because Akka's transports have no backpressure of their own.
+/// </summary>
+internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
+{
+    private readonly Lock _gate = new();
+    private TaskCompletionSource? _room;
+    private long _messages;
+    private long _bytes;
+
+    public long Messages => Volatile.Read(ref _messages);
+
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    public bool IsFull => Messages >= messageLimit || Bytes >= byteLimit;
+
+    public void Add(int sizeBytes)
+    {
+        Interlocked.Increment(ref _messages);
+        Interlocked.Add(ref _bytes, sizeBytes);
+    }
+
+    public void Remove(int sizeBytes)
+    {
+        Interlocked.Decrement(ref _messages);
+        Interlocked.Add(ref _bytes, -sizeBytes);
+        if (Volatile.Read(ref _room) is not null && HasRoom) Release();
+    }
+
+    /// <summary>
+    /// Completes immediately if no limit is reached. Otherwise, waits until both counts have dropped to half their limits.
+    /// </summary>
+    public Task WaitForRoomAsync()
+    {
+        if (!IsFull) return Task.CompletedTask;
+        Task room;
+        lock (_gate)
+        {
+            _room ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            room = _room.Task;
+        }
+
+        // Check again, because the last message may have been dequeued before _room was set.
+        Interlocked.MemoryBarrier();
+        if (HasRoom) Release();
+        return room;
+    }
+
+    private bool HasRoom => Messages <= messageLimit / 2 && Bytes <= byteLimit / 2;
+
+    private void Release()
+    {
+        lock (_gate)
+        {
+            _room?.TrySetResult();
+            _room = null;
+        }
+    }
+}

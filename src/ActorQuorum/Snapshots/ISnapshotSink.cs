@@ -1,9 +1,0 @@
-namespace ActorQuorum.Snapshots;
-
-/// <summary>Receives the state of a state machine as a stream of bytes. The snapshot writer splits it into blocks with checksums.</summary>
-internal interface ISnapshotSink
-{
-    long WrittenBytes { get; }
-
-    void Write(ReadOnlySpan<byte> bytes);
-}

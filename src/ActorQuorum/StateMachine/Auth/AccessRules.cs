@@ -1,0 +1,121 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>
+/// Decides whether a caller may run a command or query. The state machine checks each command as it applies it, so revoking a
+/// permission also affects commands that are already in the log. The rules match etcd 3.5.
+/// </summary>
+internal struct AccessRules
+{
+    private readonly AuthState _auth;
+    private readonly AuthUser _user;
+    private readonly LeaseTable _leases;
+
+    /// <summary>The leases already checked for this request. A transaction can contain many puts with the same lease.</summary>
+    private HashSet<long>? _checkedLeases;
+
+    private AccessRules(AuthState auth, AuthUser user, LeaseTable leases)
+    {
+        _auth = auth;
+        _user = user;
+        _leases = leases;
+    }
+
+    /// <summary>Checks a command or query.</summary>
+    /// <returns>The refusal, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
+    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
+    {
+        if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
+        if (auth.FindUser(caller, out var user) is { } refusal) return refusal;
+        return user.IsRoot || new AccessRules(auth, user, leases).IsPermitted(kind, request) ? null : AuthRefusal.Denied;
+    }
+
+    /// <summary>Checks a request that only root may send.</summary>
+    public static Refusal? CheckRoot(AuthState auth, in Caller caller) =>
+        !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
+        : auth.FindUser(caller, out var user) ?? (user.IsRoot ? null : AuthRefusal.Denied);
+
+    /// <summary>Checks a request that every user may send.</summary>
+    public static Refusal? CheckUser(AuthState auth, in Caller caller) =>
+        !auth.IsEnabled || caller.Kind == CallerKind.Process ? null : auth.FindUser(caller, out _);
+
+    /// <summary>Checks a request for a key or range, such as a watch.</summary>
+    public static Refusal? CheckKeys(AuthState auth, in Caller caller, KeyAccess access, KeyInterval interval) =>
+        !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
+        : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRefusal.Denied);
+
+    private bool IsPermitted(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    {
+        CommandKind.Range => RangeFields.Read(request, out var range) is not null || IsPermitted(range),
+        CommandKind.Put => PutFields.Read(request, out var put) is not null || IsPermitted(put),
+        CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || IsPermitted(delete),
+        CommandKind.Txn => TxnFields.Read(request, out var txn) is not null || IsPermitted(txn),
+        CommandKind.LeaseGrant or CommandKind.LeaseTimeToLive => true,
+        CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>
+            LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Write, lease.Id),
+        CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Read, lease.Id),
+        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, _leases.All),
+        _ => false,
+    };
+
+    private bool IsPermitted(in RangeFields range) => IsPermitted(KeyAccess.Read, range.Interval);
+
+    private bool IsPermitted(in PutFields put)
+    {
+        var key = new KeyInterval(put.Key, default);
+        return IsPermitted(KeyAccess.Write, key) && CanAttachToLease(put.Lease) && (!put.WantsPrevious || IsPermitted(KeyAccess.Read, key));
+    }
+
+    private bool CanAttachToLease(long id) => id == 0 || !(_checkedLeases ??= []).Add(id) || IsPermitted(KeyAccess.Write, id);
+
+    private bool IsPermitted(in DeleteRangeFields delete) =>
+        IsPermitted(KeyAccess.Write, delete.Interval) && (!delete.WantsPrevious || IsPermitted(KeyAccess.Read, delete.Interval));
+
+    /// <summary>Both branches must be permitted, because the comparisons have not been evaluated yet.</summary>
+    private bool IsPermitted(TxnFields txn)
+    {
+        foreach (ref readonly var compare in txn.Compares)
+            if (!IsPermitted(KeyAccess.Read, compare.Interval)) return false;
+        return IsPermitted(txn.Success) && IsPermitted(txn.Failure);
+    }
+
+    private bool IsPermitted(ReadOnlySpan<TxnOperation> operations)
+    {
+        foreach (ref readonly var operation in operations)
+        {
+            var isPermitted = operation.Nested is { } nested
+                ? IsPermitted(nested)
+                : IsPermitted(ToCommandKind(operation.Kind), operation.Request);
+            if (!isPermitted) return false;
+        }
+
+        return true;
+    }
+
+    private static CommandKind ToCommandKind(TxnOperationKind kind) => kind switch
+    {
+        TxnOperationKind.Range => CommandKind.Range,
+        TxnOperationKind.Put => CommandKind.Put,
+        TxnOperationKind.DeleteRange => CommandKind.DeleteRange,
+        _ => throw new InvalidOperationException($"Unexpected operation kind {kind} in a validated transaction."),
+    };
+
+    private bool IsPermitted(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
+
+    /// <summary>
+    /// Requires access to every key attached to the lease, because revoking or renewing the lease affects all of those keys.
+    /// </summary>
+    private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
+        _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
+
+    private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)
+    {
+        foreach (var lease in leases)
+            if (!_auth.Permits(_user, access, lease.Keys)) return false;
+        return true;
+    }
+}

@@ -1,0 +1,13 @@
+using System.Collections.Immutable;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>A named set of permissions, which are sorted by key.</summary>
+internal sealed record AuthRole(string Name, ImmutableArray<KeyPermission> Permissions)
+{
+    public long SizeBytes => 200 + (2 * Name.Length)
+        + Permissions.Sum(permission => 100L + permission.Interval.Start.Length + permission.Interval.RangeEnd.Length);
+
+    /// <summary>The name of the role with all permissions. This role can be granted without being added first.</summary>
+    public const string Root = "root";
+}

@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <content>Changes to users and roles, following etcd's rules. A change with no effect does not increment the revision.</content>
+internal sealed partial class AuthState
+{
+    /// <summary>Returns the new state, or this instance if the change has no effect or is refused.</summary>
+    public AuthState Apply(AuthChange change, out Refusal? refusal)
+    {
+        var (next, reason) = change.Kind switch
+        {
+            AuthChange.Types.Kind.Enable => Enable(change.Secret.Memory),
+            AuthChange.Types.Kind.Disable => (IsEnabled ? With(isEnabled: false) : this, null),
+            AuthChange.Types.Kind.AddUser => AddUser(change),
+            AuthChange.Types.Kind.DeleteUser => DeleteUser(change.User),
+            AuthChange.Types.Kind.SetPassword => SetPassword(change.User, change.Secret.Memory),
+            AuthChange.Types.Kind.GrantRole => GrantRole(change.User, change.Role),
+            AuthChange.Types.Kind.RevokeRole => RevokeRole(change.User, change.Role),
+            AuthChange.Types.Kind.AddRole => AddRole(change.Role),
+            AuthChange.Types.Kind.DeleteRole => DeleteRole(change.Role),
+            AuthChange.Types.Kind.GrantPermission => GrantPermission(change.Role, change.Permission),
+            AuthChange.Types.Kind.RevokePermission => RevokePermission(change.Role, change.Permission),
+            _ => Refused(Refusal.UnknownCommand),
+        };
+        refusal = reason;
+        return next;
+    }
+
+    private static AuthUser WithoutRole(AuthUser user, string role) => user with { Roles = user.Roles.Remove(role) };
+
+    private static bool IsValidInterval(KeyInterval interval) =>
+        !interval.Start.IsEmpty
+        && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
+
+    private (AuthState, Refusal?) Refused(Refusal refusal) => (this, refusal);
+
+    private AuthState With(
+        bool? isEnabled = null,
+        ImmutableSortedDictionary<string, AuthUser>? users = null,
+        ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
+        new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles);
+
+    private (AuthState, Refusal?) Enable(ReadOnlyMemory<byte> tokenKey) =>
+        IsEnabled ? (this, null)
+        : !Users.TryGetValue(AuthUser.Root, out var root) ? Refused(AuthRefusal.NoRootUser)
+        : !root.IsRoot ? Refused(AuthRefusal.NoRootRole)
+        : (new(isEnabled: true, Revision, tokenKey, Users, Roles), null);
+
+    private (AuthState, Refusal?) AddUser(AuthChange change)
+    {
+        if (change.User.Length == 0) return Refused(AuthRefusal.NoUser);
+        if (Users.ContainsKey(change.User)) return Refused(AuthRefusal.UserExists);
+        var user = new AuthUser(change.User, change.NoPassword ? default : change.Secret.Memory, change.NoPassword, [], Revision + 1);
+        return (With(users: Users.Add(user.Name, user)), null);
+    }
+
+    private (AuthState, Refusal?) DeleteUser(string name) =>
+        IsEnabled && name == AuthUser.Root ? Refused(AuthRefusal.BadManagement)
+        : !Users.ContainsKey(name) ? Refused(AuthRefusal.UserNotFound)
+        : (With(users: Users.Remove(name)), null);
+
+    private (AuthState, Refusal?) SetPassword(string name, ReadOnlyMemory<byte> hash)
+    {
+        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
+        var updated = user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 };
+        return (With(users: Users.SetItem(name, updated)), null);
+    }
+
+    private (AuthState, Refusal?) GrantRole(string name, string role)
+    {
+        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
+        if (role != AuthRole.Root && !Roles.ContainsKey(role)) return Refused(AuthRefusal.RoleNotFound);
+        if (user.Roles.Contains(role)) return (this, null);
+        return (With(users: Users.SetItem(name, user with { Roles = user.Roles.Add(role).Sort(StringComparer.Ordinal) })), null);
+    }
+
+    private (AuthState, Refusal?) RevokeRole(string name, string role)
+    {
+        if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
+        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
+        if (!user.Roles.Contains(role)) return Refused(AuthRefusal.RoleNotGranted);
+        return (With(users: Users.SetItem(name, WithoutRole(user, role))), null);
+    }
+
+    private (AuthState, Refusal?) AddRole(string name) =>
+        name.Length == 0 ? Refused(AuthRefusal.NoRole)
+        : Roles.ContainsKey(name) ? Refused(AuthRefusal.RoleExists)
+        : (With(roles: Roles.Add(name, new(name, []))), null);
+
+    private (AuthState, Refusal?) DeleteRole(string name)
+    {
+        if (IsEnabled && name == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
+        if (!Roles.ContainsKey(name)) return Refused(AuthRefusal.RoleNotFound);
+        var holders = Users.Values
+            .Where(user => user.Roles.Contains(name))
+            .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)));
+        return (With(users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
+    }
+
+    private (AuthState, Refusal?) GrantPermission(string name, StoredPermission? stored)
+    {
+        if (stored is null) return Refused(AuthRefusal.NoPermission);
+        var permission = ToPermission(stored);
+        if (!IsValidInterval(permission.Interval)) return Refused(AuthRefusal.BadManagement);
+        if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
+        var permissions = role.Permissions.RemoveAll(old => old.HasInterval(permission.Interval)).Add(permission)
+            .Sort((left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
+        return (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
+    }
+
+    private (AuthState, Refusal?) RevokePermission(string name, StoredPermission? stored)
+    {
+        if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
+        var interval = ToPermission(stored ?? new()).Interval;
+        var permissions = role.Permissions.RemoveAll(old => old.HasInterval(interval));
+        return permissions.Length == role.Permissions.Length
+            ? Refused(AuthRefusal.PermissionNotGranted)
+            : (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
+    }
+}

@@ -1,0 +1,68 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.StateMachine.Auth.Stored;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <content>The snapshot encoding: a length followed by a <c>StoredAuth</c> message.</content>
+internal sealed partial class AuthState
+{
+    /// <summary>Encodes the state deterministically: equal states produce identical bytes.</summary>
+    public byte[] Encode() => new StoredAuth
+    {
+        Enabled = IsEnabled,
+        Revision = Revision,
+        TokenKey = Wrap(TokenKey),
+        Users = { Users.Values.Select(Store) },
+        Roles = { Roles.Values.Select(role => new StoredRole { Name = role.Name, Permissions = { role.Permissions.Select(Store) } }) },
+    }.ToByteArray();
+
+    public void WriteTo(ISnapshotSink sink)
+    {
+        var bytes = Encode();
+        sink.WriteNumber(bytes.Length);
+        sink.Write(bytes);
+    }
+
+    /// <exception cref="Platform.Files.SnapshotDamagedException">The state cannot be decoded.</exception>
+    public static AuthState ReadFrom(ISnapshotSource source)
+    {
+        try
+        {
+            var stored = StoredAuth.Parser.ParseFrom(source.ReadBytes(source.ReadNumber(), "the list of users"));
+            return new(
+                stored.Enabled,
+                stored.Revision,
+                stored.TokenKey.Memory,
+                Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user)))),
+                Initial.Roles.AddRange(stored.Roles.Select(role =>
+                    KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)])))));
+        }
+        catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
+        {
+            throw source.Damaged($"its users and roles cannot be read: {e.Message}");
+        }
+    }
+
+    public static StoredPermission Store(KeyPermission permission) => new()
+    {
+        Access = (int)permission.Access, Key = Wrap(permission.Interval.Start), RangeEnd = Wrap(permission.Interval.RangeEnd),
+    };
+
+    private static StoredUser Store(AuthUser user) => new()
+    {
+        Name = user.Name,
+        PasswordHash = Wrap(user.PasswordHash),
+        NoPassword = user.HasNoPassword,
+        Roles = { user.Roles },
+        CredentialRevision = user.CredentialRevision,
+    };
+
+    private static AuthUser Restore(StoredUser user) =>
+        new(user.Name, user.PasswordHash.Memory, user.NoPassword, [.. user.Roles], user.CredentialRevision);
+
+    private static KeyPermission ToPermission(StoredPermission stored) =>
+        new((KeyAccess)stored.Access, new(stored.Key.Memory, stored.RangeEnd.Memory));
+
+    private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
+}

@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>
+/// The replicated users and roles, and whether their permissions are enforced. Instances are immutable, so any thread can read them.
+/// </summary>
+internal sealed partial class AuthState
+{
+    private readonly ConcurrentDictionary<string, UserRights> _rights = new(StringComparer.Ordinal);
+    private long _sizeBytes = -1;
+
+    private AuthState(
+        bool isEnabled, long revision, ReadOnlyMemory<byte> tokenKey,
+        ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, AuthRole> roles)
+    {
+        IsEnabled = isEnabled;
+        Revision = revision;
+        TokenKey = tokenKey;
+        Users = users;
+        Roles = roles;
+    }
+
+    /// <summary>No users and no roles. As in etcd, the first revision is 1.</summary>
+    public static AuthState Initial { get; } = new(
+        isEnabled: false, revision: 1, default,
+        ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal),
+        ImmutableSortedDictionary.Create<string, AuthRole>(StringComparer.Ordinal));
+
+    /// <summary>A state that denies every client: authentication is enabled and there are no users.</summary>
+    public static AuthState Locked { get; } = new(isEnabled: true, revision: 1, default, Initial.Users, Initial.Roles);
+
+    public bool IsEnabled { get; }
+
+    /// <summary>Incremented by every change except enabling authentication.</summary>
+    public long Revision { get; }
+
+    /// <summary>Increases with every change, including enabling authentication.</summary>
+    public long Version => (Revision * 2) + (IsEnabled ? 1 : 0);
+
+    /// <summary>The key that signs user tokens. Enabling authentication always sets a new key.</summary>
+    public ReadOnlyMemory<byte> TokenKey { get; }
+
+    public ImmutableSortedDictionary<string, AuthUser> Users { get; }
+
+    public ImmutableSortedDictionary<string, AuthRole> Roles { get; }
+
+    /// <summary>The approximate memory usage. Only the thread that applies commands may read this property.</summary>
+    public long SizeBytes
+    {
+        get
+        {
+            if (_sizeBytes < 0) _sizeBytes = Users.Values.Sum(user => user.SizeBytes) + Roles.Values.Sum(role => role.SizeBytes);
+            return _sizeBytes;
+        }
+    }
+
+    /// <summary>Finds the user that a caller logged in as.</summary>
+    /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>
+    public Refusal? FindUser(in Caller caller, out AuthUser user)
+    {
+        user = null!;
+        if (string.IsNullOrEmpty(caller.User)) return AuthRefusal.NoUser;
+        return Users.TryGetValue(caller.User, out user!) && user.CredentialRevision == caller.CredentialRevision
+            ? null
+            : AuthRefusal.OldCredentials;
+    }
+
+    public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
+        user.IsRoot || GetRights(user, access).Include(interval);
+
+    public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) =>
+        user.IsRoot || GetRights(user, access).Include(keys);
+
+    private KeyRights GetRights(AuthUser user, KeyAccess access)
+    {
+        var rights = _rights.GetOrAdd(user.Name, static (_, found) => found.State.GetRights(found.User), (State: this, User: user));
+        return access == KeyAccess.Read ? rights.Read : rights.Write;
+    }
+
+    private UserRights GetRights(AuthUser user)
+    {
+        var permissions = user.Roles.Where(Roles.ContainsKey).SelectMany(role => Roles[role].Permissions).ToList();
+        return new(RightsTo(KeyAccess.Read), RightsTo(KeyAccess.Write));
+
+        KeyRights RightsTo(KeyAccess access) =>
+            new(permissions.Where(permission => permission.Allows(access)).Select(permission => permission.Interval));
+    }
+
+    private sealed record UserRights(KeyRights Read, KeyRights Write);
+}

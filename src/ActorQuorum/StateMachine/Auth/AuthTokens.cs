@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>
+/// Issues and validates user tokens. A token is signed with the key in the replicated state, so every member accepts it. A token
+/// becomes invalid if the user is deleted, the password changes or authentication is disabled. A member also rejects a token that
+/// has not been used on that member for <see cref="Lifetime"/>.
+/// </summary>
+/// <param name="time">The clock. The clock skew between members must be less than <see cref="Lifetime"/>.</param>
+internal sealed class AuthTokens(TimeProvider time)
+{
+    /// <summary>The idle timeout of a token, as in etcd.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
+
+    private const int RevisionOffset = sizeof(long);
+    private const int NameOffset = RevisionOffset + sizeof(long);
+    private const int SignatureBytes = HMACSHA256.HashSizeInBytes;
+
+    // Only tokens with a valid signature are cached, so this limit is hard to reach. A token that does not fit into the cache expires
+    // one Lifetime after it was issued, even if it is in use.
+    private const int MaxCachedTokens = 100_000;
+
+    private readonly ConcurrentDictionary<string, CachedToken> _cache = new(StringComparer.Ordinal);
+    private long _prunedAt = time.GetTimestamp();
+
+    /// <summary>Creates a token. The user's password must already have been verified.</summary>
+    public string Issue(AuthState auth, AuthUser user)
+    {
+        var token = new byte[NameOffset + Encoding.UTF8.GetByteCount(user.Name) + SignatureBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(token, time.GetUtcNow().ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt64LittleEndian(token.AsSpan(RevisionOffset), user.CredentialRevision);
+        Encoding.UTF8.GetBytes(user.Name, token.AsSpan(NameOffset));
+        Sign(auth, user, token.AsSpan(..^SignatureBytes), token.AsSpan(^SignatureBytes..));
+        return Base64Url.EncodeToString(token);
+    }
+
+    /// <summary>Returns the caller that a token identifies, or null if the token is invalid.</summary>
+    public Caller? Find(AuthState auth, string token)
+    {
+        if (_cache.TryGetValue(token, out var cached) && cached.Key.Span.SequenceEqual(auth.TokenKey.Span))
+        {
+            if (time.GetElapsedTime(cached.LastTimestamp) > Lifetime || auth.FindUser(cached.Caller, out _) is not null)
+            {
+                _cache.TryRemove(token, out _);
+                return null;
+            }
+
+            cached.LastTimestamp = time.GetTimestamp();
+            return cached.Caller;
+        }
+
+        if (Verify(auth, token) is not { } caller) return null;
+        Prune();
+        if (_cache.Count < MaxCachedTokens) _cache[token] = new(caller, auth.TokenKey) { LastTimestamp = time.GetTimestamp() };
+        return caller;
+    }
+
+    /// <summary>Reads the user name from a token without verifying the signature, so the name may be forged.</summary>
+    /// <returns>The name, or null if the token is malformed.</returns>
+    public static string? ReadUser(string token) =>
+        Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
+
+    /// <summary>
+    /// Signs a token. The signature also covers the password hash, so that a signing key taken from an old backup cannot be used to forge
+    /// tokens once the password has changed.
+    /// </summary>
+    private static void Sign(AuthState auth, AuthUser user, ReadOnlySpan<byte> content, Span<byte> signature)
+    {
+        using var hash = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, auth.TokenKey.Span);
+        hash.AppendData(content);
+        hash.AppendData(user.PasswordHash.Span);
+        hash.GetHashAndReset(signature);
+    }
+
+    private static byte[]? Decode(string token)
+    {
+        var bytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
+        var status = Base64Url.DecodeFromChars(token, bytes, out _, out var length);
+        if (status != OperationStatus.Done || length <= NameOffset + SignatureBytes) return null;
+
+        // The decoder ignores whitespace and padding. Reject tokens that contain either, so that variants of one token cannot fill the
+        // cache.
+        return token.Length == Base64Url.GetEncodedLength(length) ? bytes[..length] : null;
+    }
+
+    private Caller? Verify(AuthState auth, string token)
+    {
+        if (Decode(token) is not { } bytes) return null;
+        var content = bytes.AsSpan(..^SignatureBytes);
+        var caller = new Caller(
+            CallerKind.User,
+            Encoding.UTF8.GetString(content[NameOffset..]),
+            BinaryPrimitives.ReadInt64LittleEndian(content[RevisionOffset..]));
+        if (auth.FindUser(caller, out var user) is not null) return null;
+        Span<byte> signature = stackalloc byte[SignatureBytes];
+        Sign(auth, user, content, signature);
+        if (!CryptographicOperations.FixedTimeEquals(signature, bytes.AsSpan(^SignatureBytes..))) return null;
+        var age = time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(content));
+        return age.Duration() < Lifetime ? caller : null;
+    }
+
+    private void Prune()
+    {
+        var prunedAt = Volatile.Read(ref _prunedAt);
+        if (time.GetElapsedTime(prunedAt) < Lifetime) return;
+        if (Interlocked.CompareExchange(ref _prunedAt, time.GetTimestamp(), prunedAt) != prunedAt) return;
+        foreach (var (token, cached) in _cache)
+            if (time.GetElapsedTime(cached.LastTimestamp) > Lifetime) _cache.TryRemove(token, out _);
+    }
+
+    private sealed class CachedToken(Caller caller, ReadOnlyMemory<byte> key)
+    {
+        private long _lastTimestamp;
+
+        public Caller Caller { get; } = caller;
+
+        public ReadOnlyMemory<byte> Key { get; } = key;
+
+        public long LastTimestamp
+        {
+            get => Volatile.Read(ref _lastTimestamp);
+            set => Volatile.Write(ref _lastTimestamp, value);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>The access that a permission grants. The values match etcd's.</summary>
+internal enum KeyAccess
+{
+    Read = 0,
+
+    /// <summary>Allows puts and deletes.</summary>
+    Write = 1,
+
+    ReadWrite = 2,
+}
+
+internal readonly record struct KeyPermission(KeyAccess Access, KeyInterval Interval)
+{
+    public bool Allows(KeyAccess access) => Access == access || Access == KeyAccess.ReadWrite;
+
+    public bool HasInterval(KeyInterval other) => CompareIntervals(Interval, other) == 0;
+
+    public static int CompareIntervals(KeyInterval left, KeyInterval right) =>
+        left.Start.Span.SequenceCompareTo(right.Start.Span) is not 0 and var order
+            ? order
+            : left.RangeEnd.Span.SequenceCompareTo(right.RangeEnd.Span);
+}

@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Auth;
+
+/// <summary>The immutable set of keys that a user can read or write. Adjacent and overlapping intervals are merged.</summary>
+internal sealed class KeyRights
+{
+    private readonly List<Interval> _intervals = [];
+
+    public KeyRights(IEnumerable<KeyInterval> intervals)
+    {
+        foreach (var next in intervals.Select(Interval.From).OrderBy(interval => interval.Start, ByteOrder.Instance))
+        {
+            if (_intervals.Count == 0 || !_intervals[^1].Touches(next.Start.Span)) _intervals.Add(next);
+            else if (next.EndsAfter(_intervals[^1])) _intervals[^1] = _intervals[^1] with { End = next.End };
+        }
+    }
+
+    /// <summary>
+    /// Whether the rights cover every key in <paramref name="interval"/>. For an empty interval, only the start key is checked.
+    /// </summary>
+    public bool Include(KeyInterval interval)
+    {
+        var requested = Interval.From(interval);
+        return Find(requested.Start.Span) is { } found && !requested.EndsAfter(found);
+    }
+
+    /// <summary>
+    /// Whether all the keys are included. A lease can have many keys, so this method searches once per interval, not once per key.
+    /// </summary>
+    /// <param name="keys">The keys, in byte order.</param>
+    public bool Include(ImmutableSortedSet<byte[]> keys)
+    {
+        for (var i = 0; i < keys.Count;)
+        {
+            if (Find(keys[i]) is not { } found) return false;
+            if (found.End is not { } end) return true;
+            var next = keys.IndexOf(end.ToArray());
+            i = next < 0 ? ~next : next;
+        }
+
+        return true;
+    }
+
+    private Interval? Find(ReadOnlySpan<byte> key)
+    {
+        var (low, high) = (0, _intervals.Count - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) >>> 1;
+            var interval = _intervals[middle];
+            if (key.SequenceCompareTo(interval.Start.Span) < 0) high = middle - 1;
+            else if (!interval.Contains(key)) low = middle + 1;
+            else return interval;
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// A range of keys. <paramref name="Start"/> is inclusive. <paramref name="End"/> is exclusive, or null for no upper bound.
+    /// </summary>
+    private readonly record struct Interval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte>? End)
+    {
+        public static Interval From(KeyInterval interval)
+        {
+            if (interval.IsOpen) return new(interval.Start, null);
+            if (!interval.IsSingle) return new(interval.Start, interval.RangeEnd);
+
+            // The key's immediate successor is the key followed by a zero byte.
+            var end = new byte[interval.Start.Length + 1];
+            interval.Start.CopyTo(end);
+            return new(interval.Start, end);
+        }
+
+        public bool Contains(ReadOnlySpan<byte> key) => End is not { } end || key.SequenceCompareTo(end.Span) < 0;
+
+        public bool Touches(ReadOnlySpan<byte> key) => End is not { } end || key.SequenceCompareTo(end.Span) <= 0;
+
+        public bool EndsAfter(Interval other) =>
+            other.End is { } otherEnd && (End is not { } end || end.Span.SequenceCompareTo(otherEnd.Span) > 0);
+    }
+
+    private sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>
+    {
+        public static ByteOrder Instance { get; } = new();
+
+        public int Compare(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceCompareTo(y.Span);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Frozen;
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Auth.Stored;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// The commands that a release can apply, and the feature level that each of them needs. The simulator uses other sets to run
+/// different releases side by side.
+/// </summary>
+/// <param name="SupportedLevel">The highest level that the release supports.</param>
+/// <param name="Levels">The level that introduced each kind of command.</param>
+internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKind, int> Levels)
+{
+    public static CommandSet Current { get; } = new(FeatureLevel.Current, new Dictionary<CommandKind, int>
+    {
+        [CommandKind.Put] = 1,
+        [CommandKind.DeleteRange] = 1,
+        [CommandKind.Txn] = 1,
+        [CommandKind.Compact] = 1,
+        [CommandKind.Process] = 1,
+        [CommandKind.LeaseGrant] = 1,
+        [CommandKind.LeaseRevoke] = 1,
+        [CommandKind.LeasesExpired] = 1,
+        [CommandKind.Auth] = 1,
+        [CommandKind.Alarm] = 1,
+        [CommandKind.ClusterAlarm] = 1,
+        [CommandKind.SkipRevisions] = 2,
+        [CommandKind.LeaseTimes] = FeatureLevel.LeaseTimes,
+    }.ToFrozenDictionary());
+
+    /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>
+    public int GetLevel(ReadOnlyMemory<byte> command) =>
+        Command.TryDecode(command, out var kind, out var request) ? GetLevel(kind, request) : FeatureLevel.Unknown;
+
+    /// <inheritdoc cref="GetLevel(ReadOnlyMemory{byte})"/>
+    public int GetLevel(CommandKind kind, ReadOnlyMemory<byte> request) =>
+        Levels.TryGetValue(kind, out var level) && !(kind == CommandKind.Auth && IsUnknownAuthChange(request))
+            ? level
+            : FeatureLevel.Unknown;
+
+    private static bool IsUnknownAuthChange(ReadOnlyMemory<byte> request)
+    {
+        try
+        {
+            return AuthChange.Parser.ParseFrom(request.Span).Kind is var kind
+                && (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            // Every release refuses a malformed message in the same way.
+            return false;
+        }
+    }
+}

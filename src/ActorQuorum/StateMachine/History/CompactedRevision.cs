@@ -1,0 +1,18 @@
+namespace ActorQuorum.StateMachine.History;
+
+/// <summary>
+/// The oldest readable revision, shared by the store and its views. The store can drop older versions while another thread is reading
+/// them, but always raises this revision first. A reader must therefore check the revision again after a read, to find out whether any
+/// versions that it needed were dropped.
+/// </summary>
+internal sealed class CompactedRevision
+{
+    /// <summary>The value before the first compaction. It is negative so that, as in etcd, a compaction at revision 0 succeeds.</summary>
+    public const long None = -1;
+
+    private long _value = None;
+
+    public long Value => Volatile.Read(ref _value);
+
+    public void Raise(long revision) => Volatile.Write(ref _value, revision);
+}

@@ -1,0 +1,269 @@
+namespace ActorQuorum.StateMachine.History;
+
+/// <summary>
+/// The versions of all keys, ordered by revision and then by key. A key has at most one version per revision. Watches use the history to
+/// find changes, and compaction uses it to find obsolete versions. One thread writes, and any thread can read.
+/// </summary>
+internal sealed class KeyHistory
+{
+    /// <summary>The approximate size of a version, excluding its key and value.</summary>
+    private const int VersionBytes = 100;
+
+    /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
+    private readonly List<KeyVersion> _pending = [];
+    private bool _isInOrder = true;
+    private int _appendedCount;
+
+    // A linked list of arrays, because a single array would be copied when it grows.
+    private HistoryChunk _first;
+    private HistoryChunk _last;
+    private HistoryChunk _recent;
+    private int _removedCount;
+    private long _addedBytes;
+    private long _revision = 1;
+    private long _oldest = CompactedRevision.None;
+    private volatile RevisionGaps _gaps = RevisionGaps.None;
+
+    public KeyHistory() => _first = _last = _recent = new(null, 0, 0);
+
+    /// <summary>Restores a history from a snapshot. The versions must be sorted by revision.</summary>
+    public KeyHistory(IEnumerable<KeyVersion> versions, long revision, long oldest)
+        : this()
+    {
+        foreach (var version in versions)
+        {
+            Add(version);
+        }
+
+        Close();
+        (_revision, _oldest) = (revision, oldest);
+    }
+
+    public long Revision => Volatile.Read(ref _revision);
+
+    /// <summary>The oldest readable revision. Versions of older revisions may have been removed.</summary>
+    public long Oldest => Volatile.Read(ref _oldest);
+
+    /// <summary>The skipped revisions. A compaction does not remove them, because an open watch may not have noticed them yet.</summary>
+    public RevisionGaps Gaps
+    {
+        get => _gaps;
+        init => _gaps = value;
+    }
+
+    /// <summary>Continues at a later revision. A reader that sees the new <see cref="Revision"/> also sees the gap before it.</summary>
+    public void SkipTo(long revision)
+    {
+        _gaps = _gaps.Add(new(_revision, revision));
+        Volatile.Write(ref _revision, revision);
+    }
+
+    /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
+    public void Add(KeyVersion version)
+    {
+        if (_pending.Count > 0 && _pending[0].ModRevision < version.ModRevision)
+        {
+            Close();
+        }
+
+        _isInOrder = _isInOrder && (_pending.Count == 0 || _pending[^1].Key.AsSpan().SequenceCompareTo(version.Key) < 0);
+        _pending.Add(version);
+    }
+
+    /// <summary>Copies the revision in progress from another history. This history must have no pending changes.</summary>
+    public void AdoptPending(KeyHistory other)
+    {
+        _pending.AddRange(other._pending);
+        _isInOrder = other._isInOrder;
+    }
+
+    /// <summary>Removes the versions of the revision in progress.</summary>
+    public void Undo() => Clear();
+
+    /// <summary>Completes the revision in progress. All its versions become visible atomically.</summary>
+    public void Close() => Close(int.MaxValue);
+
+    /// <summary>Completes the revision in progress incrementally, at most <paramref name="limit"/> versions per call.</summary>
+    /// <returns>True when the revision is complete.</returns>
+    public bool Close(int limit)
+    {
+        if (_pending.Count == 0)
+        {
+            return true;
+        }
+
+        SortPending();
+        for (; _appendedCount < _pending.Count; _appendedCount++, limit--)
+        {
+            if (limit == 0)
+            {
+                return false;
+            }
+
+            Append(_pending[_appendedCount]);
+        }
+
+        Volatile.Write(ref _revision, _pending[0].ModRevision);
+        Clear();
+        return true;
+    }
+
+    /// <summary>Returns a reader for the remaining versions, starting at <paramref name="revision"/>.</summary>
+    public Reader ReadFrom(long revision) => new(this, revision);
+
+    /// <summary>
+    /// Returns the oldest revision to keep in order to retain at least <paramref name="sizeBytes"/> of recent history. Only the writing
+    /// thread may call this method.
+    /// </summary>
+    public long FindRecent(long sizeBytes)
+    {
+        while (_recent.Next is { } next && _addedBytes - next.PrecedingBytes >= sizeBytes)
+        {
+            _recent = next;
+        }
+
+        return _recent.FirstRevision;
+    }
+
+    /// <summary>
+    /// Returns the oldest revision to keep in order to retain at most <paramref name="sizeBytes"/> of recent history. Returns the latest
+    /// revision if even that revision is too large. Only the writing thread may call this method.
+    /// </summary>
+    public long FindOldestWithin(long sizeBytes)
+    {
+        var chunk = _last;
+        while (chunk.Previous is { } previous && _addedBytes - chunk.PrecedingBytes <= sizeBytes)
+        {
+            chunk = previous;
+        }
+
+        var bytes = _addedBytes - (chunk.Next?.PrecedingBytes ?? _addedBytes);
+        for (var at = chunk.Count - 1; at >= 0 && chunk.Versions[at] is { } version; at--)
+        {
+            bytes += GetSize(version);
+            if (bytes > sizeBytes)
+            {
+                return Math.Min(version.ModRevision + 1, _revision);
+            }
+        }
+
+        return Math.Max(_oldest, chunk.FirstRevision);
+    }
+
+    /// <summary>
+    /// Makes the revisions below <paramref name="oldest"/> unreadable. The new <see cref="Oldest"/> is visible to readers before any
+    /// version is removed.
+    /// </summary>
+    public void CompactTo(long oldest)
+    {
+        Close();
+        if (oldest > _oldest)
+        {
+            Volatile.Write(ref _oldest, oldest);
+        }
+    }
+
+    /// <summary>Removes and returns the oldest version below <see cref="Oldest"/>. Returns null if there is none.</summary>
+    public KeyVersion? TakeCompacted()
+    {
+        if (_removedCount == HistoryChunk.Length && _first.Next is { } next)
+        {
+            next.Previous = null;
+            _recent = _recent == _first ? next : _recent;
+            (_first, _removedCount) = (next, 0);
+        }
+
+        if (_removedCount == _first.Count || _first.Versions[_removedCount] is not { } version || version.ModRevision >= _oldest)
+        {
+            return null;
+        }
+
+        Volatile.Write(ref _first.Versions[_removedCount++], null);
+        return version;
+    }
+
+    /// <summary>Sorts the revision in progress, so that closing it takes less time.</summary>
+    public void SortPending()
+    {
+        if (_isInOrder) return;
+        var latest = new SortedDictionary<byte[], KeyVersion>(KeyOrder.Instance);
+        foreach (var version in _pending)
+        {
+            latest[version.Key] = version;
+        }
+
+        _pending.Clear();
+        _pending.AddRange(latest.Values);
+        _isInOrder = true;
+    }
+
+    private void Clear()
+    {
+        _pending.Clear();
+        (_isInOrder, _appendedCount) = (true, 0);
+    }
+
+    private void Append(KeyVersion version)
+    {
+        if (_last.Count == HistoryChunk.Length)
+        {
+            var next = new HistoryChunk(_last, version.ModRevision, _addedBytes);
+            _last.Next = next;
+            Volatile.Write(ref _last, next);
+        }
+
+        _last.Versions[_last.Count] = version;
+        _last.Count++;
+        _addedBytes += GetSize(version);
+    }
+
+    private static long GetSize(KeyVersion version) => VersionBytes + version.Key.Length + version.Value.Length;
+
+    /// <summary>Reads the history on any thread. It stops early if a concurrent compaction has removed the next version.</summary>
+    internal struct Reader
+    {
+        private HistoryChunk _chunk;
+        private int _next;
+
+        /// <summary>Starts at the first version at or after <paramref name="revision"/>.</summary>
+        public Reader(KeyHistory history, long revision)
+        {
+            Latest = history.Revision;
+            _chunk = Volatile.Read(ref history._last);
+            while (_chunk.FirstRevision >= revision && _chunk.Previous is { } previous)
+            {
+                _chunk = previous;
+            }
+
+            _next = _chunk.Search(revision);
+        }
+
+        public long Latest { get; }
+
+        public KeyVersion Current { get; private set; } = null!;
+
+        public bool MoveNext()
+        {
+            if (_next == HistoryChunk.Length && _chunk.Next is { } next)
+            {
+                (_chunk, _next) = (next, 0);
+            }
+
+            if (_next >= _chunk.Count || Volatile.Read(ref _chunk.Versions[_next]) is not { } version || version.ModRevision > Latest)
+            {
+                return false;
+            }
+
+            Current = version;
+            _next++;
+            return true;
+        }
+    }
+
+    private sealed class KeyOrder : IComparer<byte[]>
+    {
+        public static readonly KeyOrder Instance = new();
+
+        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
+    }
+}

@@ -1,0 +1,77 @@
+namespace ActorQuorum.StateMachine.History;
+
+/// <summary>
+/// The state of a key after a change. Each version points to its predecessor, so a key's history is a linked list from newest to oldest.
+/// A version is immutable, except that a compaction sets <see cref="Older"/> to null. A reader on another thread must check
+/// <see cref="CompactedRevision"/> after walking the list, in case a compaction cut the list short.
+/// </summary>
+internal sealed class KeyVersion
+{
+    private KeyVersion? _older;
+
+    private KeyVersion(
+        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
+    {
+        Key = key;
+        ModRevision = revision;
+        CreateRevision = createRevision;
+        Version = version;
+        Value = value;
+        Lease = lease;
+        _older = older;
+    }
+
+    /// <summary>The key. All versions of a key share one array.</summary>
+    public byte[] Key { get; }
+
+    public long ModRevision { get; }
+
+    /// <summary>The revision of the put that created the key; zero for a tombstone.</summary>
+    public long CreateRevision { get; }
+
+    /// <summary>The number of puts since the key was created, starting at one; zero for a tombstone.</summary>
+    public long Version { get; }
+
+    /// <summary>The lease that the key belongs to; zero for none, and for a tombstone.</summary>
+    public long Lease { get; }
+
+    /// <summary>The value; empty for a tombstone.</summary>
+    public ReadOnlyMemory<byte> Value { get; }
+
+    /// <summary>The version before this one; null if there is none, or if it was dropped.</summary>
+    public KeyVersion? Older => Volatile.Read(ref _older);
+
+    /// <summary>The live version before this revision; null if the key did not exist, or if that version was dropped.</summary>
+    public KeyVersion? Previous => At(ModRevision - 1) is { IsLive: true } previous ? previous : null;
+
+    /// <summary>Whether the key exists at this version. False for a tombstone.</summary>
+    public bool IsLive => Version > 0;
+
+    public static KeyVersion Put(byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0) =>
+        older is { IsLive: true }
+            ? new KeyVersion(key, revision, older.CreateRevision, older.Version + 1, value, lease, older)
+            : new KeyVersion(key, revision, revision, 1, value, lease, older);
+
+    public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) => new(key, revision, 0, 0, default, 0, older);
+
+    public static KeyVersion Restored(
+        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease) =>
+        new(key, revision, createRevision, version, value, lease, null);
+
+    /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
+    public void LinkOlder(KeyVersion older) => _older = older;
+
+    /// <summary>Returns the version of the key at <paramref name="revision"/>: this one, an older one, or null.</summary>
+    public KeyVersion? At(long revision)
+    {
+        var version = this;
+        while (version is not null && version.ModRevision > revision)
+        {
+            version = version.Older;
+        }
+
+        return version;
+    }
+
+    public void DropOlder() => Volatile.Write(ref _older, null);
+}

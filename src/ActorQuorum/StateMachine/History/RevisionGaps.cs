@@ -1,0 +1,95 @@
+using System.Collections.Immutable;
+using ActorQuorum.Durability.Snapshots;
+
+namespace ActorQuorum.StateMachine.History;
+
+/// <summary>Revisions that a new cluster skipped. The cluster that it came from may have used them for writes that are lost.</summary>
+/// <param name="Before">The last revision before the gap.</param>
+/// <param name="After">The first revision after the gap. It has no changes.</param>
+internal readonly record struct RevisionGap(long Before, long After)
+{
+    public long Length => After - Before - 1;
+}
+
+/// <summary>The gaps in a store's revisions, oldest first (docs/reference/key-value-store.md, "Skipped revisions"). Immutable.</summary>
+internal sealed class RevisionGaps
+{
+    public const int MaxCount = 64;
+
+    private RevisionGaps(ImmutableArray<RevisionGap> all) => All = all;
+
+    public static RevisionGaps None { get; } = new([]);
+
+    public ImmutableArray<RevisionGap> All { get; }
+
+    /// <summary>Reads the gaps of a state with the given revision and compacted revision.</summary>
+    public static RevisionGaps ReadFrom(ISnapshotSource source, long revision, long compacted)
+    {
+        var count = source.ReadNumber();
+        if (count > MaxCount) throw source.Damaged($"it has {count} gaps in its revisions, but the limit is {MaxCount}");
+        var gaps = new RevisionGap[count];
+        var earliest = Math.Max(compacted, 1);
+        foreach (ref var gap in gaps.AsSpan())
+        {
+            gap = new(source.ReadNumber(), source.ReadNumber());
+            if (gap.Before < earliest || gap.Length < 1 || gap.After > revision)
+                throw source.Damaged($"it cannot have a gap between the revisions {gap.Before} and {gap.After}");
+            earliest = gap.After;
+        }
+
+        return new([.. gaps]);
+    }
+
+    public void WriteTo(ISnapshotSink sink)
+    {
+        sink.WriteNumber(All.Length);
+        foreach (var gap in All)
+        {
+            sink.WriteNumber(gap.Before);
+            sink.WriteNumber(gap.After);
+        }
+    }
+
+    /// <summary>Adds the newest gap. At the limit, the oldest gap is removed.</summary>
+    public RevisionGaps Add(RevisionGap gap) => new([.. All.TakeLast(MaxCount - 1), gap]);
+
+    /// <summary>Returns the gaps that a compaction at <paramref name="compacted"/> does not cover.</summary>
+    public RevisionGaps Since(long compacted) =>
+        All.IsEmpty || All[0].After > compacted ? this : new(All.RemoveAll(gap => gap.After <= compacted));
+
+    public bool Contains(long revision) => RoundUp(revision) != revision;
+
+    /// <summary>Returns the first revision after the gap that contains <paramref name="revision"/>, or else the revision itself.</summary>
+    public long RoundUp(long revision)
+    {
+        foreach (var gap in All)
+        {
+            if (gap.Before < revision && revision < gap.After) return gap.After;
+        }
+
+        return revision;
+    }
+
+    /// <summary>Whether a gap ends at one of the revisions from <paramref name="first"/> to <paramref name="last"/>.</summary>
+    public bool HasEndBetween(long first, long last)
+    {
+        foreach (var gap in All)
+        {
+            if (first <= gap.After && gap.After <= last) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Goes back <paramref name="count"/> revisions, without counting skipped ones. The result can be negative.</summary>
+    public long Subtract(long revision, long count)
+    {
+        var result = revision - count;
+        for (var i = All.Length - 1; i >= 0; i--)
+        {
+            if (result < All[i].After && All[i].After <= revision) result -= All[i].Length;
+        }
+
+        return result;
+    }
+}

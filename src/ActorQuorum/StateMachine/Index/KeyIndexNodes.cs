@@ -1,0 +1,211 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// A node of the key index. Each call to <see cref="KeyIndex.Freeze"/> starts a new edition of the index. Nodes from earlier editions are
+/// immutable, because views may share them.
+/// </summary>
+internal abstract class IndexNode(long edition)
+{
+    /// <summary>The maximum number of slots in a leaf, and of children in a branch.</summary>
+    public const int Capacity = 32;
+
+    /// <summary>The edition of the index in which the node was created.</summary>
+    public long Edition { get; } = edition;
+
+    /// <summary>The number of used slots or children.</summary>
+    public int Count { get; set; }
+}
+
+/// <summary>A key and its newest version, which may be a tombstone.</summary>
+internal record struct IndexSlot(byte[] Key, KeyVersion Newest);
+
+/// <summary>The slots of a leaf. They are stored inside the leaf, to save an allocation.</summary>
+[InlineArray(IndexNode.Capacity)]
+internal struct IndexSlots
+{
+    private IndexSlot _first;
+}
+
+/// <summary>The children of a branch, stored inside the branch.</summary>
+[InlineArray(IndexNode.Capacity)]
+internal struct IndexChildren
+{
+    private IndexChild _first;
+}
+
+/// <param name="LowKey">A lower bound for the keys in the subtree. Not used for the first child of a branch.</param>
+/// <param name="Node">The subtree.</param>
+/// <param name="Live">
+/// The number of live keys in the subtree. It is used to count ranges and to skip deleted keys without visiting the subtree.
+/// </param>
+internal record struct IndexChild(byte[] LowKey, IndexNode Node, int Live);
+
+internal sealed class IndexLeaf(long edition) : IndexNode(edition)
+{
+    private IndexSlots _slots;
+
+    public Span<IndexSlot> Slots => ((Span<IndexSlot>)_slots)[..Count];
+
+    public int Live => CountLive(Count);
+
+    public IndexLeaf Copy(long edition) => new(edition) { Count = Count, _slots = _slots };
+
+    /// <summary>Returns the slot of <paramref name="key"/>, or the bitwise complement of the slot where it would be inserted.</summary>
+    public int Search(ReadOnlySpan<byte> key)
+    {
+        var slots = Slots;
+        var low = 0;
+        var high = slots.Length - 1;
+        while (low <= high)
+        {
+            var middle = (low + high) >>> 1;
+            var order = slots[middle].Key.AsSpan().SequenceCompareTo(key);
+            if (order == 0)
+            {
+                return middle;
+            }
+
+            if (order < 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle - 1;
+            }
+        }
+
+        return ~low;
+    }
+
+    public int CountLive(int slots)
+    {
+        var live = 0;
+        foreach (ref readonly var slot in Slots[..slots])
+        {
+            live += slot.Newest.IsLive ? 1 : 0;
+        }
+
+        return live;
+    }
+
+    /// <summary>Inserts a slot. The leaf must not be full.</summary>
+    public void Insert(int at, IndexSlot slot)
+    {
+        Count++;
+        var slots = Slots;
+        slots[at..^1].CopyTo(slots[(at + 1)..]);
+        slots[at] = slot;
+    }
+
+    public void RemoveAt(int at)
+    {
+        var slots = Slots;
+        slots[(at + 1)..].CopyTo(slots[at..]);
+        slots[^1] = default;
+        Count--;
+    }
+
+    /// <summary>Appends the slots of the right sibling. This leaf must have room for them.</summary>
+    public void Append(IndexLeaf right)
+    {
+        var at = Count;
+        Count += right.Count;
+        right.Slots.CopyTo(Slots[at..]);
+    }
+
+    /// <summary>Moves the slots starting at <paramref name="from"/> into a new leaf.</summary>
+    public IndexLeaf SplitOff(int from)
+    {
+        var right = new IndexLeaf(Edition) { Count = Count - from };
+        var moved = Slots[from..];
+        moved.CopyTo(right.Slots);
+        moved.Clear();
+        Count = from;
+        return right;
+    }
+}
+
+/// <summary>An inner node, with its subtrees in key order.</summary>
+internal sealed class IndexBranch(long edition) : IndexNode(edition)
+{
+    private IndexChildren _children;
+
+    public Span<IndexChild> Children => ((Span<IndexChild>)_children)[..Count];
+
+    public IndexBranch Copy(long edition) => new(edition) { Count = Count, _children = _children };
+
+    public int Search(ReadOnlySpan<byte> key)
+    {
+        var children = Children;
+        var low = 1;
+        var high = children.Length;
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (children[middle].LowKey.AsSpan().SequenceCompareTo(key) <= 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return low - 1;
+    }
+
+    public int CountLive(int children)
+    {
+        var live = 0;
+        foreach (ref readonly var child in Children[..children])
+        {
+            live += child.Live;
+        }
+
+        return live;
+    }
+
+    /// <summary>Inserts a child. The branch must not be full.</summary>
+    public void Insert(int at, IndexChild child)
+    {
+        Count++;
+        var children = Children;
+        children[at..^1].CopyTo(children[(at + 1)..]);
+        children[at] = child;
+    }
+
+    public void RemoveAt(int at)
+    {
+        var children = Children;
+        children[(at + 1)..].CopyTo(children[at..]);
+        children[^1] = default;
+        Count--;
+    }
+
+    /// <summary>Appends the children of the right sibling, whose lower bound is <paramref name="lowKey"/>. They must fit.</summary>
+    public void Append(IndexBranch right, byte[] lowKey)
+    {
+        var at = Count;
+        Count += right.Count;
+        right.Children.CopyTo(Children[at..]);
+
+        // The low key of the sibling's first child was unused until now, so it must be set.
+        Children[at].LowKey = lowKey;
+    }
+
+    /// <summary>Moves the children starting at <paramref name="from"/> into a new branch.</summary>
+    public IndexBranch SplitOff(int from)
+    {
+        var right = new IndexBranch(Edition) { Count = Count - from };
+        var moved = Children[from..];
+        moved.CopyTo(right.Children);
+        moved.Clear();
+        Count = from;
+        return right;
+    }
+}

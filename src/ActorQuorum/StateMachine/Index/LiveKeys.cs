@@ -1,0 +1,135 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Scans the keys that were live at a revision, without allocation. A scan at the newest revision skips subtrees without live keys, such as
+/// the consumed part of a queue. A scan at an older revision must visit every key.
+/// </summary>
+internal ref struct LiveKeys
+{
+    // The tree never gets this deep: even with half-full nodes (16 entries), eight levels hold over four billion keys.
+    private const int DepthLimit = 12;
+
+    private readonly KeyInterval _interval;
+    private readonly long _revision;
+    private Path _path;
+    private int _depth;
+    private IndexLeaf _leaf;
+    private int _slot;
+    private KeyVersion? _found;
+
+    public LiveKeys(KeyIndexRoot root, KeyInterval interval, long revision)
+    {
+        _interval = interval;
+        _revision = revision;
+        var node = root.Node;
+        while (node is IndexBranch branch)
+        {
+            var at = branch.Search(interval.Start.Span);
+            _path[_depth++] = new Step(branch, at);
+            node = branch.Children[at].Node;
+        }
+
+        _leaf = (IndexLeaf)node;
+        var slot = _leaf.Search(interval.Start.Span);
+        _slot = (slot >= 0 ? slot : ~slot) - 1;
+    }
+
+    /// <summary>The key that <see cref="MoveNext"/> found, with its version at the scan's revision.</summary>
+    public readonly IndexSlot Current => new(_leaf.Slots[_slot].Key, _found!);
+
+    /// <summary>The number of newer versions and tombstones skipped while scanning an old revision.</summary>
+    public long SkippedVersions { get; private set; }
+
+    private readonly bool IsNewest => _revision == KeyIndexRoot.Newest;
+
+    public readonly LiveKeys GetEnumerator() => this;
+
+    public bool MoveNext()
+    {
+        do
+        {
+            if (++_slot == _leaf.Count && !NextLeaf())
+            {
+                _slot = _leaf.Count - 1;
+                return false;
+            }
+
+            ref readonly var slot = ref _leaf.Slots[_slot];
+            if (!IsNewest && IsBeyond(slot.Key))
+            {
+                return false;
+            }
+
+            _found = IsNewest ? slot.Newest : FindOld(slot.Newest);
+        }
+        while (_found is not { IsLive: true });
+
+        return !IsBeyond(_leaf.Slots[_slot].Key);
+    }
+
+    private KeyVersion? FindOld(KeyVersion? version)
+    {
+        for (; version is not null && version.ModRevision > _revision; version = version.Older) SkippedVersions++;
+        if (version is { IsLive: false }) SkippedVersions++;
+        return version;
+    }
+
+    private readonly bool IsBeyond(byte[] key) =>
+        _interval.IsSingle ? !key.AsSpan().SequenceEqual(_interval.Start.Span) : _interval.IsBeyond(key);
+
+    private bool NextLeaf()
+    {
+        while (_depth > 0)
+        {
+            var step = _path[--_depth];
+            if (FindChildToVisit(step.Branch, step.At + 1) is { } at)
+            {
+                Descend(step.Branch, at);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void Descend(IndexBranch branch, int at)
+    {
+        _path[_depth++] = new Step(branch, at);
+        var node = branch.Children[at].Node;
+        while (node is IndexBranch inner)
+        {
+            // The subtree contains a key to visit, so at least one of its children does too.
+            at = FindChildToVisit(inner, 0)!.Value;
+            _path[_depth++] = new Step(inner, at);
+            node = inner.Children[at].Node;
+        }
+
+        _leaf = (IndexLeaf)node;
+        _slot = 0;
+    }
+
+    private readonly int? FindChildToVisit(IndexBranch branch, int from)
+    {
+        for (var i = from; i < branch.Count; i++)
+        {
+            if (!IsNewest || branch.Children[i].Live > 0)
+            {
+                return i;
+            }
+        }
+
+        return null;
+    }
+
+    private readonly record struct Step(IndexBranch Branch, int At);
+
+    [InlineArray(DepthLimit)]
+    private struct Path
+    {
+        private Step _first;
+    }
+}

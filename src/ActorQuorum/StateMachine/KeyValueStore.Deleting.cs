@@ -1,0 +1,83 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine;
+
+/// <content>
+/// Deletes the keys of a range or lease in steps. Other actors share the thread, so a long delete would delay the leader's heartbeats.
+/// </content>
+internal sealed partial class KeyValueStore
+{
+    // One step takes about two milliseconds.
+    private const int DeletesPerStep = 2000;
+
+    private LongWrite? _longWrite;
+
+    /// <summary>Deletes the keys and closes the revision, in steps. Returns null if more steps are needed.</summary>
+    private CommandResult? WriteInSteps(IEnumerable<byte[]> keysToDelete, EncodedAnswer answer)
+    {
+        _longWrite = new(keysToDelete.GetEnumerator(), answer);
+        return WriteStep();
+    }
+
+    private CommandResult? WriteStep()
+    {
+        var (keys, answer) = _longWrite!;
+        for (var i = 0; i < DeletesPerStep; i++)
+        {
+            if (!keys.MoveNext())
+            {
+                if (!_index.History.Close(DeletesPerStep)) return null;
+                keys.Dispose();
+                _longWrite = null;
+                AdvanceRevision();
+                return ToResult(answer);
+            }
+
+            _index.Delete(keys.Current, _revision + 1);
+        }
+
+        return null;
+    }
+
+    /// <summary>Deletes keys in a single revision, and replaces the lease table with <paramref name="leases"/>.</summary>
+    /// <returns>The result, or null if <see cref="Continue"/> must delete more.</returns>
+    private CommandResult? Delete(IEnumerable<byte[]> keys, int count, EncodedAnswer answer, LeaseTable leases)
+    {
+        // Readers keep seeing the previous view until a multi-step delete has completed.
+        var isLong = count > DeletesPerStep;
+        if (isLong) _view = (KeyValueView)View;
+        else if (leases != _index.Leases) _view = null;
+        _index.Leases = leases;
+        if (isLong) return WriteInSteps(keys, answer);
+        foreach (var key in keys) _index.Delete(key, _revision + 1);
+        if (count > 0) AdvanceRevision();
+        return ToResult(answer);
+    }
+
+    /// <summary>Lazily enumerates the keys of a range, in batches.</summary>
+    private static IEnumerable<byte[]> FindKeys(KeyIndexRoot index, KeyInterval interval)
+    {
+        var batch = FindBatch(index, interval);
+        while (batch.Count > 0)
+        {
+            foreach (var key in batch) yield return key;
+            batch = FindBatch(index, new KeyInterval((byte[])[.. batch[^1], 0], interval.RangeEnd));
+        }
+    }
+
+    private static List<byte[]> FindBatch(KeyIndexRoot index, KeyInterval interval)
+    {
+        var keys = new List<byte[]>(DeletesPerStep);
+        foreach (var slot in index.Scan(interval))
+        {
+            keys.Add(slot.Key);
+            if (keys.Count == DeletesPerStep) break;
+        }
+
+        return keys;
+    }
+
+    private sealed record LongWrite(IEnumerator<byte[]> KeysToDelete, EncodedAnswer Answer);
+}

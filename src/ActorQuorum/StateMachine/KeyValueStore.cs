@@ -1,0 +1,294 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// The key-value store, with etcd's revision semantics. A put increments the store's revision, and so does a delete that matches a key.
+/// A txn increments it once for all its writes. A deleted key keeps its history behind a tombstone. A compaction makes older revisions
+/// unreadable immediately, but their memory is freed incrementally by later commands. One thread applies commands, and any thread can
+/// read views.
+/// </summary>
+internal sealed partial class KeyValueStore
+{
+    // Each compaction or FreeMemory call frees up to this many compacted versions. One batch covers most compactions, and takes
+    // only milliseconds, even if a key must be removed from the index for every version.
+    private const int DropsPerBatch = 8 << 10;
+
+    // Each command frees up to this many compacted versions, which takes microseconds. A command also frees two old
+    // versions for each new one that it writes, so cleanup always outpaces writes.
+    private const int DropsPerStep = 16;
+
+    private readonly long _answerLimitBytes;
+    private readonly MemoryBudget _memory;
+    private KeyIndex _index = new();
+    private CompactedRevision _compacted = new();
+    private int _captures;
+    private long _revision = 1;
+    private volatile int _level = FeatureLevel.Initial;
+    private bool _hasVersionsToDrop;
+    private KeyValueView? _view;
+
+    /// <summary>The memory budget for the current command's response. Null if no caller is waiting for the response.</summary>
+    private MemoryBudget? _answerMemory;
+
+    /// <param name="answerLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
+    /// <param name="processors">The processors for user-defined commands, or null.</param>
+    /// <param name="memory">The memory budget for responses. It is unlimited by default.</param>
+    public KeyValueStore(
+        long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
+    {
+        (_answerLimitBytes, _processors, _memory) = (answerLimitBytes, processors ?? ProcessorSet.None, memory ?? MemoryBudget.Unlimited);
+        Watches = new(_index.History, _compacted);
+    }
+
+    public WatchHub Watches { get; }
+
+    public CommandSet Commands { get; init; } = CommandSet.Current;
+
+    /// <summary>The cluster's feature level after the last applied entry. Any thread can read it.</summary>
+    public int Level => _level;
+
+    public long Revision => _revision;
+
+    /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>
+    public long Compacted => _compacted.Value;
+
+    /// <summary>The state after the last applied command. It is immutable, and any thread can read it.</summary>
+    public KeyValueView View => IsUnfinished ? _view! : _view ??= new(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
+    {
+        Auth = _auth,
+        Alarms = _alarms,
+        Level = _level,
+        Gaps = Gaps.Since(_compacted.Value),
+    };
+
+    /// <summary>Whether a command is partly applied. Readers keep seeing the previous view until it is complete.</summary>
+    private bool IsUnfinished => _longWrite is not null || _forked is not null;
+
+    public PublishedState Publish(long appliedIndex, long appliedTerm) =>
+        new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing);
+
+    /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
+    public IStateCapture Capture()
+    {
+        Interlocked.Increment(ref _captures);
+        return new KeyValueCapture(View, () => Interlocked.Decrement(ref _captures));
+    }
+
+    /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
+    public IStateRestore BeginRestore() => new KeyValueRestore(this);
+
+    /// <summary>
+    /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
+    /// </summary>
+    internal void ReplaceState(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level)
+    {
+        (_auth, _alarms, _level) = (auth, alarms, level);
+        (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
+        _compacted.Raise(compacted);
+        _hasVersionsToDrop = true;
+        _areLeasesReplaced = true;
+        _view = null;
+        (_longWrite, _forked) = (null, null);
+        Watches.ReplaceSource(index.History, _compacted);
+    }
+
+    public void Announce() => Watches.Announce();
+
+    /// <summary>The current index, including versions that will be dropped. It changes with the next command.</summary>
+    internal KeyIndexRoot CurrentIndex => _index.Current;
+
+    public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
+    {
+        var result = Begin(index, command);
+        BackgroundWork?.Invoke();
+        while (result is null) result = Continue();
+        return result;
+    }
+
+    /// <summary>
+    /// Applies one committed command. An invalid command produces an error result, never an exception. For a long-running command,
+    /// this method returns null and <see cref="Continue"/> applies the rest. Readers see the previous state until the command completes.
+    /// </summary>
+    /// <param name="index">The log index of the command.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="isAwaited">Whether a caller is waiting for the result. If not, the response payload may be omitted.</param>
+    /// <exception cref="ReleaseTooOldException">The command is unknown.</exception>
+    public CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true)
+    {
+        _answerMemory = isAwaited ? _memory : null;
+        _earlierLeaseChanges = _leaseChanges.Count;
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller) || Commands.GetLevel(kind, request) > _level)
+        {
+            return RefuseUnknown(index, command.Span);
+        }
+
+        if (_auth.IsEnabled && AccessRules.Check(_auth, caller, kind, request, _index.Leases) is { } refusal)
+        {
+            return refusal.At(_revision);
+        }
+
+        if (!_alarms.IsEmpty && _alarms.Restrict(kind, request) is { } restriction)
+        {
+            return restriction.At(_revision);
+        }
+
+        var written = _index.VersionsWritten;
+        var result = kind switch
+        {
+            CommandKind.Put => Put(request),
+            CommandKind.DeleteRange => DeleteRange(request),
+            CommandKind.Txn => Txn(request),
+            CommandKind.Compact => Compact(request),
+            CommandKind.Process => Process(index, request),
+            CommandKind.LeaseGrant => Grant(request),
+            CommandKind.LeaseRevoke => Revoke(request),
+            CommandKind.LeasesExpired => Expire(request),
+            CommandKind.LeaseTimes => RecordLeaseTimes(request),
+            CommandKind.Auth => ChangeAuth(request),
+            CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
+            CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
+            CommandKind.SkipRevisions => SkipRevisions(request),
+            _ => RefuseUnknown(index, command.Span),
+        };
+        if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
+        return result;
+    }
+
+    /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
+    public CommandResult? Continue()
+    {
+        var result = _forked is { } forked ? Adopt(forked) : WriteStep();
+        if (result is not null) Drop(DropsPerBatch);
+        return result;
+    }
+
+    /// <summary>Applies a committed level entry. The level never falls.</summary>
+    public void RaiseLevel(long index, int level)
+    {
+        if (level > Commands.SupportedLevel)
+            throw new ReleaseTooOldException(index, $"raises the cluster's feature level to {level}", Commands.SupportedLevel);
+        _level = Math.Max(_level, level);
+        _view = null;
+    }
+
+    /// <summary>
+    /// Stops the node, because a newer member may have applied the command. The initial level is an exception: its releases let
+    /// programs add any bytes to the log, and answered with an error. Their logs must still replay.
+    /// </summary>
+    private CommandResult RefuseUnknown(long index, ReadOnlySpan<byte> command) => _level == FeatureLevel.Initial
+        ? Refusal.UnknownCommand.At(_revision)
+        : throw new ReleaseTooOldException(
+            index, command is [var format, var kind, ..] ? $"is an unknown command (format {format}, kind {kind})" : "is not a command",
+            Commands.SupportedLevel);
+
+    private CommandResult Put(ReadOnlyMemory<byte> request)
+    {
+        if (PutFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(_revision);
+        }
+
+        if (fields.Lease != 0 && _index.Leases.Find(fields.Lease) is null)
+        {
+            return Refusal.NoSuchLease.At(_revision);
+        }
+
+        if (KeyValueEdits.Put(_index, fields, _revision + 1, _answerMemory) is not { } answer)
+        {
+            return Refusal.NoSuchKey.At(_revision);
+        }
+
+        AdvanceRevision();
+        return ToResult(answer);
+    }
+
+    private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
+    {
+        if (DeleteRangeFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(_revision);
+        }
+
+        // The response needs only the number of deleted keys, so the keys themselves can be enumerated lazily.
+        if (!fields.Interval.IsSingle && !fields.WantsPrevious && _index.Current.Count(fields.Interval) is > DeletesPerStep and var count)
+        {
+            var keys = FindKeys(_index.Freeze(), fields.Interval);
+            return Delete(keys, count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
+        }
+
+        return KeyValueEdits.FindKeysToDelete(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
+            ? Delete(deleted.Select(slot => slot.Key), deleted.Count, answer, _index.Leases)
+            : Refusal.AnswerTooLarge.At(_revision);
+    }
+
+    private CommandResult Compact(ReadOnlyMemory<byte> request)
+    {
+        if (CompactionFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(_revision);
+        }
+
+        if (fields.Revision <= _compacted.Value || fields.Revision > _revision)
+        {
+            return (fields.Revision > _revision ? Refusal.FutureRevision : Refusal.Compacted).At(_revision);
+        }
+
+        CompactTo(Gaps.RoundUp(fields.Revision));
+        return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+
+    private void CompactTo(long revision)
+    {
+        _compacted.Raise(revision);
+        _hasVersionsToDrop = true;
+        _view = null;
+        Drop(DropsPerBatch);
+    }
+
+    // Frees compacted versions. The timing is invisible to clients, because reads and digests already ignore those versions.
+    private void Drop(long limit)
+    {
+        // Postpone the cleanup while a snapshot is being written, because the snapshot may still need the versions.
+        if (!_hasVersionsToDrop || Volatile.Read(ref _captures) > 0)
+        {
+            return;
+        }
+
+        // Watches often lag by a few revisions. Keep the versions that they still need, unless memory is low.
+        var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
+        var dropped = _index.Drop(oldest, limit);
+
+        // Near the quota, also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise,
+        // compacting right after a large delete would free no memory, and puts could be refused until the next compaction.
+        if (dropped < limit && IsNearQuota) dropped += _index.DropBeforeOldest(limit - dropped);
+        _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
+
+        // Discard the cached view, so that the removed versions can be garbage-collected.
+        if (dropped > 0)
+        {
+            _view = null;
+        }
+    }
+
+    private void AdvanceRevision()
+    {
+        _revision++;
+        _index.History.Close();
+        _view = null;
+    }
+
+    private CommandResult ToResult(EncodedAnswer answer) =>
+        answer.IsWritten || _answerMemory is null ? Answer(answer.Bytes) : Refusal.AnswerLost.At(_revision);
+
+    private CommandResult Answer(ReadOnlyMemory<byte> payload) => new(0, null, _revision, payload);
+}

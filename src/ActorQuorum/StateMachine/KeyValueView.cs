@@ -1,0 +1,184 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Transactions;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// An immutable view of the store at one revision, based on a frozen root. Only <paramref name="compacted"/> is shared with the store,
+/// so a historical read fails once the store has compacted the requested revision.
+/// </summary>
+internal sealed class KeyValueView(
+    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
+{
+    public long Compacted { get; } = compacted.Value;
+
+    /// <summary>Whether the store has been compacted since the view was created. If so, old versions may be missing.</summary>
+    public bool WasCompactedSince => compacted.Value != Compacted;
+
+    public KeyIndexRoot Index { get; } = index;
+
+    public long Revision { get; } = revision;
+
+    /// <summary>The users and roles when the view was created. Queries are authorized against them.</summary>
+    public AuthState Auth { get; init; } = AuthState.Initial;
+
+    public AlarmSet Alarms { get; init; } = AlarmSet.None;
+
+    /// <summary>The cluster's feature level when the view was created.</summary>
+    public int Level { get; init; } = FeatureLevel.Initial;
+
+    /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
+    public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
+
+    public CommandResult Query(ReadOnlyMemory<byte> query)
+    {
+        if (!Command.TryDecode(query, out var kind, out var request, out var caller))
+        {
+            return Refusal.UnknownCommand.At(Revision);
+        }
+
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Index.Leases) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (!Alarms.IsEmpty && Alarms.Restrict(kind, request) is { } restriction)
+        {
+            return restriction.At(Revision);
+        }
+
+        return kind switch
+        {
+            CommandKind.Range => Range(request),
+            CommandKind.Txn => Txn(request),
+            CommandKind.LeaseKeys => GetLeaseKeys(request),
+            CommandKind.Leases => Answer(LeaseAnswers.EncodeIds(Index.Leases)),
+            CommandKind.LeaseAccess => Answer(default),
+            CommandKind.Alarm => ListAlarms(request),
+            CommandKind.HashKV => Hash(request),
+            _ => Refusal.UnknownCommand.At(Revision),
+        };
+    }
+
+    /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
+    public bool IsExpensive(ReadOnlyMemory<byte> query) =>
+        Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Index, Revision);
+
+    /// <summary>Whether a command would noticeably delay the commands after it.</summary>
+    public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
+        Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
+        && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Index);
+
+    /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
+    public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
+    {
+        if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
+
+        // Check the permissions first, because the estimate reveals how many keys a range has.
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index.Leases) is { } refusal) return refusal.At(Revision);
+        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision);
+        return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
+    }
+
+    private CommandResult Range(ReadOnlyMemory<byte> request)
+    {
+        if (RangeFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (fields.Revision > Revision)
+        {
+            return Refusal.FutureRevision.At(Revision);
+        }
+
+        var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? KeyIndexRoot.Newest : fields.Revision;
+        if (readRevision < compacted.Value || Gaps.Contains(readRevision))
+        {
+            return Refusal.Compacted.At(Revision);
+        }
+
+        var result = RangeAnswer.Encode(Index, fields, readRevision, answerLimitBytes, memory);
+
+        // Check again, because a compaction during the read may have dropped versions.
+        return readRevision < compacted.Value ? Refusal.Compacted.At(Revision)
+            : result is { } answer ? ToResult(answer)
+            : Refusal.AnswerTooLarge.At(Revision);
+    }
+
+    private CommandResult Txn(ReadOnlyMemory<byte> request)
+    {
+        if (TxnFields.Read(request, out var txn) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (!txn.IsReadOnly)
+        {
+            return Refusal.UnknownCommand.At(Revision);
+        }
+
+        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, Gaps, out var path) is { } pathRefusal)
+        {
+            return pathRefusal.At(Revision);
+        }
+
+        using var run = new TxnRun(Index, Revision, answerLimitBytes, memory);
+        var answer = run.Execute(txn, path);
+
+        // Check again, because a compaction during the read may have dropped versions.
+        return path.OldestRead < compacted.Value ? Refusal.Compacted.At(Revision)
+            : answer is not null ? ToResult(answer.Encode(memory))
+            : run.Refusal!.At(Revision);
+    }
+
+    private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
+        !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var answer, out var refusal), Alarms)
+            ? Refusal.UnknownCommand.At(Revision)
+            : refusal?.At(Revision) ?? Answer(answer);
+
+    private CommandResult Hash(ReadOnlyMemory<byte> request)
+    {
+        // HashKVRequest and CompactionRequest both have the revision in field 1, so they can share a parser.
+        if (CompactionFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        var readRevision = fields.Revision <= 0 ? Revision : fields.Revision;
+        if (readRevision > Revision)
+        {
+            return Refusal.FutureRevision.At(Revision);
+        }
+
+        while (compacted.Value is var oldest && readRevision >= oldest && !Gaps.Contains(readRevision))
+        {
+            var hash = ContentDigest.Compute(Index, readRevision, oldest);
+
+            // Retry if a concurrent compaction may have dropped versions before they were hashed.
+            if (compacted.Value == oldest)
+            {
+                return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = readRevision }.ToByteArray());
+            }
+        }
+
+        return Refusal.Compacted.At(Revision);
+    }
+
+    private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
+        LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
+        : Index.Leases.Find(fields.Id) is { } lease ? Answer(LeaseAnswers.EncodeKeys(lease))
+        : Refusal.NoSuchLease.At(Revision);
+
+    private CommandResult ToResult(EncodedAnswer answer) => answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemory.At(Revision);
+
+    private CommandResult Answer(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
+}

@@ -1,0 +1,64 @@
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Leases;
+
+/// <summary>Encodes and decodes etcd's lease responses, without the header.</summary>
+internal static class LeaseAnswers
+{
+    /// <summary>
+    /// Encodes a LeaseGrant, LeaseKeepAlive or LeaseTimeToLive response. For LeaseTimeToLive, <paramref name="ttlSeconds"/> is the
+    /// remaining time and <paramref name="grantedTtlSeconds"/> is the original TTL.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Encode(long id, long ttlSeconds, long grantedTtlSeconds = 0)
+    {
+        var payload = new byte[
+            WireWriter.NumberFieldSize((ulong)id)
+            + WireWriter.NumberFieldSize((ulong)ttlSeconds)
+            + WireWriter.NumberFieldSize((ulong)grantedTtlSeconds)];
+        var writer = new WireWriter(payload);
+        writer.Number(2, id);
+        writer.Number(3, ttlSeconds);
+        writer.Number(4, grantedTtlSeconds);
+        return payload;
+    }
+
+    public static (long TtlSeconds, long GrantedTtlSeconds) Read(ReadOnlyMemory<byte> payload)
+    {
+        var (ttl, granted) = (0L, 0L);
+        var reader = new WireReader(payload.Span);
+        while (reader.Next())
+        {
+            if (reader.Tag == WireReader.MakeTag(3, WireType.Varint)) ttl = reader.Number();
+            else if (reader.Tag == WireReader.MakeTag(4, WireType.Varint)) granted = reader.Number();
+            else reader.Skip();
+        }
+
+        return (ttl, granted);
+    }
+
+    public static ReadOnlyMemory<byte> EncodeKeys(Lease lease)
+    {
+        long size = 0;
+        foreach (var key in lease.Keys) size += WireWriter.LengthFieldSize(key.Length);
+        var payload = new byte[size];
+        var writer = new WireWriter(payload);
+        foreach (var key in lease.Keys) writer.Bytes(5, key);
+        return payload;
+    }
+
+    public static ReadOnlyMemory<byte> EncodeIds(LeaseTable leases)
+    {
+        long size = 0;
+        foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));
+        var payload = new byte[size];
+        var writer = new WireWriter(payload);
+        foreach (var lease in leases.All)
+        {
+            writer.Length(2, WireWriter.NumberFieldSize((ulong)lease.Id));
+            writer.Number(1, lease.Id);
+        }
+
+        return payload;
+    }
+}

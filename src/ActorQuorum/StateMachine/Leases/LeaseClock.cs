@@ -1,0 +1,199 @@
+using System.Collections.Immutable;
+
+namespace ActorQuorum.StateMachine.Leases;
+
+internal enum LeaseState
+{
+    /// <summary>The lease does not exist.</summary>
+    Unknown,
+
+    Alive,
+
+    /// <summary>The lease has expired and can no longer be renewed, because its removal may already be in the log.</summary>
+    Expiring,
+
+    /// <summary>The lease was renewed, but the log may give it less time. That record must be erased before the client is told.</summary>
+    Recorded,
+}
+
+/// <summary>
+/// Tracks the deadlines of all leases. Every node has an instance, but only the leader expires leases. Deadlines use the local monotonic
+/// clock, so they are never sent to another node. A renewal only updates the deadline, and the lease is requeued when its old deadline
+/// is reached. A lease therefore costs one queue operation per TTL, however often it is renewed.
+/// </summary>
+internal sealed class LeaseClock
+{
+    /// <summary>Removed leases leave stale entries in the queue. At least this many are tolerated before the queue is rebuilt.</summary>
+    private const int MaxStaleEntries = 1000;
+
+    /// <summary>
+    /// The maximum number of queue entries that <see cref="TakeExpired"/> examines per call. After an election, the entries of all leases
+    /// with the same TTL become due together, even if the leases have since been renewed.
+    /// </summary>
+    private const int MaxEntriesPerCall = 1000;
+
+    /// <summary>The time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
+    private const long MinRecordedTtlSeconds = 5;
+
+    private readonly Dictionary<long, Countdown> _leases = [];
+    private readonly PriorityQueue<Countdown, TimeSpan> _queue = new();
+
+    public int Count => _leases.Count;
+
+    /// <summary>The number of queue entries, including those of leases that were removed.</summary>
+    public int QueueLength => _queue.Count;
+
+    public void Apply(LeaseChanges changes, TimeSpan now)
+    {
+        if (changes.ReplacesAll)
+        {
+            _leases.Clear();
+            _queue.Clear();
+        }
+
+        foreach (var (kind, id, ttlSeconds, remainingMilliseconds) in changes.Changes)
+        {
+            var recorded = TimeSpan.FromMilliseconds(remainingMilliseconds);
+            if (kind == LeaseChangeKind.Removed) _leases.Remove(id);
+            else if (kind == LeaseChangeKind.Granted) Start(_leases[id] = new(id, ttlSeconds) { Recorded = recorded }, now);
+            else if (kind == LeaseChangeKind.Postponed) CancelExpiry([id]);
+            else if (_leases.TryGetValue(id, out var lease)) (lease.Recorded, lease.IsBeingRecorded) = (recorded, false);
+        }
+
+        if (_queue.Count > MaxStaleEntries + (2 * _leases.Count)) Rebuild();
+    }
+
+    /// <summary>
+    /// Gives every lease its recorded time, or its full TTL if it has none, because the old leader may have just renewed it. A new
+    /// leader calls this method after it has applied all entries of earlier terms.
+    /// </summary>
+    public void Restart(TimeSpan now)
+    {
+        _queue.Clear();
+        foreach (var lease in _leases.Values) Start(lease, now);
+    }
+
+    public LeaseState Renew(long id, TimeSpan now, out long ttlSeconds)
+    {
+        var state = Find(id, now, out ttlSeconds, out _);
+        if (state != LeaseState.Alive) return state;
+        var lease = _leases[id];
+        (lease.Deadline, lease.WasRenewed) = (now + lease.Ttl, true);
+        return lease.IsBeingRecorded || lease.Recorded > TimeSpan.Zero ? LeaseState.Recorded : LeaseState.Alive;
+    }
+
+    public LeaseState Find(long id, TimeSpan now, out long ttlSeconds, out TimeSpan remaining)
+    {
+        (ttlSeconds, remaining) = (0, default);
+        if (!_leases.TryGetValue(id, out var lease)) return LeaseState.Unknown;
+        ttlSeconds = lease.TtlSeconds;
+        remaining = lease.Deadline > now ? lease.Deadline - now : TimeSpan.Zero;
+        return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;
+    }
+
+    /// <summary>Marks a batch of leases as expiring and returns their ids. More may be due even if the result is empty.</summary>
+    public ImmutableArray<long> TakeExpired(TimeSpan now, int limit)
+    {
+        if (!_queue.TryPeek(out _, out var first) || first > now) return [];
+        var expired = ImmutableArray.CreateBuilder<long>();
+        for (var entries = 0; entries < MaxEntriesPerCall && expired.Count < limit; entries++)
+        {
+            if (!_queue.TryPeek(out var lease, out var queuedDeadline) || queuedDeadline > now) break;
+            _queue.Dequeue();
+            if (_leases.GetValueOrDefault(lease.Id) != lease) continue;
+            if (lease.Deadline > now)
+            {
+                _queue.Enqueue(lease, lease.Deadline);
+                continue;
+            }
+
+            lease.IsExpiring = true;
+            expired.Add(lease.Id);
+        }
+
+        return expired.DrainToImmutable();
+    }
+
+    /// <summary>
+    /// Makes expiring leases renewable again and requeues them. Call this method only if their removal is definitely not in the log.
+    /// </summary>
+    public void CancelExpiry(ImmutableArray<long> ids)
+    {
+        foreach (var id in ids)
+        {
+            if (!_leases.TryGetValue(id, out var lease) || !lease.IsExpiring) continue;
+            lease.IsExpiring = false;
+            _queue.Enqueue(lease, lease.Deadline);
+        }
+    }
+
+    /// <summary>Returns the leases that would gain at least <paramref name="gain"/> from a change of leader, and seem abandoned.</summary>
+    public IEnumerable<long> FindIdle(TimeSpan now, TimeSpan gain) =>
+        _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeOfNewLeader - (lease.Deadline - now) >= gain)
+            .Select(lease => lease.Id);
+
+    /// <summary>Returns the time to record for a lease, or null if it is no longer idle. From now on, a renewal must erase it.</summary>
+    public LeaseTime? BeginRecording(long id, TimeSpan now)
+    {
+        if (!_leases.TryGetValue(id, out var lease) || !IsIdle(lease, now)) return null;
+        lease.IsBeingRecorded = true;
+        return new(id, (long)Math.Ceiling((lease.Deadline - now).TotalMilliseconds));
+    }
+
+    /// <summary>Call this method only if the recording is definitely not in the log.</summary>
+    public void CancelRecording(long id)
+    {
+        if (_leases.TryGetValue(id, out var lease)) lease.IsBeingRecorded = false;
+    }
+
+    /// <summary>Stops recording a lease's time, because the record could reach a new lease with the same id.</summary>
+    public void ExpectRevoke(long id)
+    {
+        if (_leases.TryGetValue(id, out var lease)) lease.MayBeRevoked = true;
+    }
+
+    /// <summary>Clients renew after a third of the TTL, so a renewed lease counts as idle only after half of its TTL.</summary>
+    private static bool IsIdle(Countdown lease, TimeSpan now) =>
+        lease is { TtlSeconds: >= MinRecordedTtlSeconds, MayBeRevoked: false } && lease.Deadline > now
+        && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);
+
+    private void Start(Countdown lease, TimeSpan now)
+    {
+        (lease.Deadline, lease.IsExpiring, lease.WasRenewed, lease.IsBeingRecorded) = (now + lease.TimeOfNewLeader, false, false, false);
+        _queue.Enqueue(lease, lease.Deadline);
+    }
+
+    private void Rebuild()
+    {
+        _queue.Clear();
+        foreach (var lease in _leases.Values)
+            if (!lease.IsExpiring)
+                _queue.Enqueue(lease, lease.Deadline);
+    }
+
+    private sealed class Countdown(long id, long ttlSeconds)
+    {
+        public long Id => id;
+
+        public long TtlSeconds => ttlSeconds;
+
+        public TimeSpan Ttl => TimeSpan.FromSeconds(ttlSeconds);
+
+        public TimeSpan Deadline { get; set; }
+
+        public bool IsExpiring { get; set; }
+
+        /// <summary>The remaining time in the applied log; zero if there is none.</summary>
+        public TimeSpan Recorded { get; set; }
+
+        public TimeSpan TimeOfNewLeader => Recorded > TimeSpan.Zero ? Recorded : Ttl;
+
+        /// <summary>Whether a remaining time was proposed, and has not been applied yet.</summary>
+        public bool IsBeingRecorded { get; set; }
+
+        /// <summary>Whether this node has renewed the lease in its current term.</summary>
+        public bool WasRenewed { get; set; }
+
+        public bool MayBeRevoked { get; set; }
+    }
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Processors;
+
+/// <summary>
+/// The errors of processor commands, with their gRPC codes. They must be the same on every node, so they contain no text from
+/// exceptions other than <see cref="ProcessorException"/>.
+/// </summary>
+internal static class ProcessorRefusal
+{
+    /// <summary>The handler threw an exception or exceeded a limit (gRPC's ABORTED).</summary>
+    public const int FailedCode = 10;
+
+    /// <summary>
+    /// The processor does not exist (gRPC's UNIMPLEMENTED). A leader that runs an earlier release sends this code instead of
+    /// <see cref="QuorumError.UnknownProcessor"/>.
+    /// </summary>
+    public const int UnknownCode = 12;
+
+    private const int InvalidArgument = 3;
+    private const int MaxMessageLength = 1000;
+    private const int MaxListedMembers = 7;
+
+    public static Refusal BadName { get; } = new(
+        InvalidArgument,
+        $"actorquorum: a processor's name must have 1 to {ProcessFields.MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-'");
+
+    /// <summary>The leader does not have the processor, so it does not append the command.</summary>
+    public static string Unknown(string name, string leader) =>
+        $"the leader {leader} has no processor '{name}': add it on every member before you send commands to it";
+
+    public static string MissingOnMembers(string name, IReadOnlyCollection<string> members) =>
+        $"{FormatList(members)} {(members.Count == 1 ? "runs" : "run")} a build without processor '{name}': roll the build out there first";
+
+    public static string NoAnswer(string name, IReadOnlyCollection<string> members) =>
+        $"{FormatList(members)} did not report whether {(members.Count == 1 ? "it has" : "they have")} processor '{name}': "
+        + "retry the command, or upgrade all members to the leader's ActorQuorum release";
+
+    public static Refusal RefusedByHandler(string name, string text) => new(
+        FailedCode, $"actorquorum: the processor '{name}' refused: {(text.Length > MaxMessageLength ? text[..MaxMessageLength] : text)}");
+
+    /// <summary>The handler threw an unexpected exception. The details can differ between nodes, so they are only logged.</summary>
+    public static Refusal Failed(string name) => new(
+        FailedCode, $"actorquorum: the processor '{name}' failed, and its changes were discarded; the log of each node has the error");
+
+    private static string FormatList(IReadOnlyCollection<string> members)
+    {
+        var shown = members.Order(StringComparer.Ordinal).Take(MaxListedMembers).ToList();
+        if (members.Count > shown.Count) shown.Add($"{members.Count - shown.Count} more");
+        return shown.Count == 1 ? shown[0] : $"{string.Join(", ", shown.SkipLast(1))} and {shown[^1]}";
+    }
+}

@@ -1,0 +1,101 @@
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Processors;
+
+/// <summary>Runs one processor command. All its writes share one new revision.</summary>
+internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet processors)
+{
+    [ThreadStatic]
+    private static bool t_isRunning;
+
+    public ReadOnlyMemory<byte> Result { get; private set; }
+
+    public bool HasChanged { get; private set; }
+
+    /// <summary>Runs a command. Returns null, or the reason why it was refused. A refused command changes nothing.</summary>
+    /// <exception cref="MissingProcessorException">This node does not have the processor and must stop.</exception>
+    public Refusal? Execute(in ProcessFields fields, long logIndex)
+    {
+        var name = fields.Name;
+        if (!processors.TryFind(name, out var handler)) throw new MissingProcessorException(name, logIndex);
+        var before = index.Freeze();
+        var transaction = new ProcessorTransaction(index, revision);
+        if (Call(name, handler, transaction, fields.Payload, logIndex) is { } refusal)
+        {
+            index.Revert(before);
+            return refusal;
+        }
+
+        HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
+        return null;
+    }
+
+    /// <summary>
+    /// Prevents handlers from sending requests. A request to the handler's own node would deadlock, and a request to another node
+    /// would be sent once by every member.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A handler is running on this thread.</exception>
+    public static void ThrowIfInHandler()
+    {
+        if (t_isRunning)
+        {
+            throw new InvalidOperationException(
+                "A processor cannot send requests to a node, because that could deadlock. Use only the store that is passed to it.");
+        }
+    }
+
+    private Refusal? Call(
+        string name, ProcessorHandler handler, ProcessorTransaction transaction, ReadOnlyMemory<byte> payload, long logIndex)
+    {
+        t_isRunning = true;
+        try
+        {
+            var result = handler(transaction, new(payload));
+            if (transaction.ExceededLimit is null && result.Length > ProcessorTransaction.ResultLimitBytes)
+                return ProcessorRefusal.RefusedByHandler(name, $"a result over {ProcessorTransaction.ResultLimitBytes >> 20} MiB");
+            Result = result.ToArray();
+            return transaction.ExceededLimit is { } overrun ? ProcessorRefusal.RefusedByHandler(name, overrun) : null;
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or InsufficientExecutionStackException))
+        {
+            // A deterministic handler throws the same exception on every node, so it is safe to refuse the command. Running out of memory
+            // or stack depends on the machine, so those exceptions are not caught and stop the node.
+            if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
+            if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);
+            processors.ReportFailure(name, logIndex, e);
+            return ProcessorRefusal.Failed(name);
+        }
+        finally
+        {
+            t_isRunning = false;
+            transaction.Close();
+        }
+    }
+
+    /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
+    private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, KeyIndexRoot before)
+    {
+        var outcome = index.Current;
+        index.Revert(before);
+        var hasChanged = false;
+        foreach (var key in writtenKeys.OrderBy(key => key, ByteOrder.Instance))
+        {
+            var exists = outcome.TryFind(key.Span, out var slot);
+            if (exists) index.Put(key.Span, slot.Newest.Value, revision + 1);
+            else if (index.Current.TryFind(key.Span, out _)) index.Delete(key.Span, revision + 1);
+            else continue;
+            hasChanged = true;
+        }
+
+        return hasChanged;
+    }
+
+    private sealed class ByteOrder : IComparer<Bytes>
+    {
+        public static readonly ByteOrder Instance = new();
+
+        public int Compare(Bytes x, Bytes y) => x.Span.SequenceCompareTo(y.Span);
+    }
+}

@@ -1,0 +1,139 @@
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Processors;
+
+/// <summary>
+/// Gives a processor access to the key-value store. Reads see the command's own writes. All writes get one revision. They are discarded if
+/// the handler throws or exceeds a limit. The limits are the same on every node.
+/// </summary>
+public sealed class ProcessorTransaction
+{
+    /// <summary>
+    /// The maximum number of operations per command. Each read, each write and each key returned by a range is one operation.
+    /// </summary>
+    public const int OperationLimit = 100_000;
+
+    /// <summary>The maximum total size of written keys and values.</summary>
+    public const int WriteLimitBytes = 16 << 20;
+
+    /// <summary>The maximum size of a result.</summary>
+    public const int ResultLimitBytes = 1 << 20;
+
+    private readonly KeyIndex _index;
+    private readonly HashSet<Bytes> _writtenKeys = [];
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private int _operations;
+    private long _writtenBytes;
+    private bool _isClosed;
+
+    internal ProcessorTransaction(KeyIndex index, long revision)
+    {
+        _index = index;
+        Revision = revision;
+    }
+
+    /// <summary>The store's revision before this command.</summary>
+    public long Revision { get; }
+
+    /// <summary>The limit that was exceeded, or null. The command then fails, even if the handler catches the exception.</summary>
+    internal string? ExceededLimit { get; private set; }
+
+    /// <summary>Whether a key was changed more than once.</summary>
+    internal bool HasRewritten { get; private set; }
+
+    internal IReadOnlyCollection<Bytes> WrittenKeys => _writtenKeys;
+
+    /// <summary>Reads a key.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
+    public Bytes? Get(Bytes key)
+    {
+        Charge(key);
+        return _index.Current.TryFind(key.Span, out var found) ? (Bytes?)new Bytes(found.Newest.Value) : null;
+    }
+
+    /// <summary>Writes a key.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <param name="value">The value. It is copied.</param>
+    public void Put(Bytes key, Bytes value)
+    {
+        Charge(key);
+        Count(key.Length + (long)value.Length);
+        TrackWrite(key);
+        _index.Put(key.Span, value.IsEmpty ? default : value.ToArray(), Revision + 1);
+    }
+
+    /// <summary>Deletes a key.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <returns>Whether the key existed.</returns>
+    public bool Delete(Bytes key)
+    {
+        Charge(key);
+        if (!_index.Current.TryFind(key.Span, out _)) return false;
+        Count(key.Length);
+        TrackWrite(key);
+        _index.Delete(key.Span, Revision + 1);
+        return true;
+    }
+
+    /// <summary>Reads the first keys of a range and their values, in key order.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="limit">The maximum number of keys to return.</param>
+    /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
+    public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        Charge();
+        var found = new List<KeyValuePair<Bytes, Bytes>>();
+        foreach (var slot in _index.Current.Scan(range.Interval))
+        {
+            if (found.Count == limit) break;
+            Charge();
+            found.Add(new(new(slot.Key), new(slot.Newest.Value)));
+        }
+
+        return found;
+    }
+
+    /// <summary>Counts the keys in a range.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <returns>The number of keys. The call counts as one operation, however many keys there are.</returns>
+    public int Count(StoreRange range)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        Charge();
+        return _index.Current.Count(range.Interval);
+    }
+
+    /// <summary>Disables the transaction after the handler has returned.</summary>
+    internal void Close() => _isClosed = true;
+
+    private void Charge(Bytes key)
+    {
+        if (key.IsEmpty) throw new ArgumentException("A key must have at least one byte.", nameof(key));
+        Charge();
+    }
+
+    private void Charge()
+    {
+        if (_isClosed || Environment.CurrentManagedThreadId != _thread)
+            throw new InvalidOperationException("Use the transaction only on the handler's thread, and only until the handler returns.");
+        if (++_operations > OperationLimit) ThrowLimitExceeded($"more than {OperationLimit} reads and writes");
+    }
+
+    private void Count(long sizeBytes)
+    {
+        _writtenBytes += sizeBytes;
+        if (_writtenBytes > WriteLimitBytes) ThrowLimitExceeded($"more than {WriteLimitBytes >> 20} MiB written");
+    }
+
+    private void TrackWrite(Bytes key) => HasRewritten |= !_writtenKeys.Add(key.ToArray());
+
+    private void ThrowLimitExceeded(string exceededLimit)
+    {
+        ExceededLimit = exceededLimit;
+        throw new ProcessorException(exceededLimit);
+    }
+}

@@ -1,0 +1,12 @@
+namespace ActorQuorum.StateMachine;
+
+/// <summary>The state machine after an applied entry. The value is immutable, so any thread can read it.</summary>
+/// <param name="AppliedIndex">The last applied entry.</param>
+/// <param name="AppliedTerm">Its term. Zero if no entry was applied or installed since the node started.</param>
+/// <param name="View">The keys, leases, users and alarms.</param>
+/// <param name="SizeBytes">The approximate memory usage, including old versions.</param>
+/// <param name="QuotaBytes">The size at which the leader starts to refuse commands that need memory.</param>
+/// <param name="SurplusRevision">The revision to compact in order to stay within the quota. Zero if that is not needed or useless.</param>
+/// <param name="IsFreeing">Whether compacted versions are still in memory.</param>
+internal sealed record PublishedState(
+    long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long SurplusRevision, bool IsFreeing);

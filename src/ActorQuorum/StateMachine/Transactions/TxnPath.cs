@@ -1,0 +1,103 @@
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Transactions;
+
+/// <summary>
+/// The branches that a txn and its nested txns take. As in etcd, they are chosen before the first write, so the comparisons of a nested
+/// txn see the store as it was before the outermost txn.
+/// </summary>
+internal sealed class TxnPath
+{
+    private readonly Queue<bool> _branches = new();
+    private readonly RevisionGaps _gaps;
+    private Refusal? _putRefusal;
+    private Refusal? _rangeRefusal;
+    private bool _writes;
+    private bool _dependsOnWrites;
+
+    private TxnPath(RevisionGaps gaps) => _gaps = gaps;
+
+    /// <summary>The oldest revision that any range request in the chosen branches reads.</summary>
+    public long OldestRead { get; private set; } = KeyIndexRoot.Newest;
+
+    /// <summary>
+    /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
+    /// or <c>ignore_lease</c> for a key that the txn has deleted.
+    /// </summary>
+    public bool MayFail => _writes && _dependsOnWrites;
+
+    /// <summary>
+    /// Evaluates the comparisons, and checks the operations that depend on the state. Returns null if the path can be executed.
+    /// </summary>
+    public static Refusal? Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted, RevisionGaps gaps, out TxnPath path)
+    {
+        path = new TxnPath(gaps);
+        path.Choose(txn, index, revision, compacted);
+
+        // As in etcd, put errors take precedence over range errors.
+        return path._putRefusal ?? path._rangeRefusal;
+    }
+
+    /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
+    public bool Next() => _branches.Dequeue();
+
+    private void Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted)
+    {
+        var isSuccess = AllHold(txn.Compares, index);
+        _branches.Enqueue(isSuccess);
+        foreach (ref readonly var operation in txn.Branch(isSuccess))
+        {
+            switch (operation.Kind)
+            {
+                case TxnOperationKind.Txn:
+                    Choose(operation.Inner, index, revision, compacted);
+                    break;
+                case TxnOperationKind.Put when operation.DependsOnState:
+                    _putRefusal ??= CheckPut(operation, index);
+                    break;
+                case TxnOperationKind.Range when operation.DependsOnState:
+                    _rangeRefusal ??= CheckRange(operation, revision, compacted);
+                    break;
+                default:
+                    break;
+            }
+
+            _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
+            _dependsOnWrites |= operation.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && operation.DependsOnState);
+        }
+    }
+
+    private static Refusal? CheckPut(in TxnOperation operation, KeyIndexRoot index)
+    {
+        PutFields.Read(operation.Request, out var put);
+        return put.NeedsPrevious && !index.TryFind(put.Key.Span, out _) ? Refusal.NoSuchKey
+            : put.Lease != 0 && index.Leases.Find(put.Lease) is null ? Refusal.NoSuchLease
+            : null;
+    }
+
+    private Refusal? CheckRange(in TxnOperation operation, long revision, long compacted)
+    {
+        RangeFields.Read(operation.Request, out var range);
+        OldestRead = range.Revision > 0 ? Math.Min(OldestRead, range.Revision) : OldestRead;
+        return range.Revision > revision ? Refusal.FutureRevision
+
+            // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
+            : range.Revision < compacted || _gaps.Contains(range.Revision) ? Refusal.Compacted
+            : null;
+    }
+
+    private static bool AllHold(ReadOnlySpan<CompareFields> compares, KeyIndexRoot index)
+    {
+        foreach (ref readonly var compare in compares)
+        {
+            if (!compare.Holds(index))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

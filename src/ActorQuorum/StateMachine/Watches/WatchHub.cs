@@ -1,0 +1,220 @@
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Watches;
+
+internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted);
+
+/// <summary>
+/// Manages the watches of a store, and wakes a waiting watch when a key in its range changes. Changes are matched against the watches
+/// on the thread pool, so the cost of a write does not depend on the number of watches.
+/// </summary>
+internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) : IThreadPoolWorkItem
+{
+    private const int VersionsPerTurn = 4096;
+    private readonly Lock _gate = new();
+    private readonly WatchGroups _groups = new();
+    private readonly List<WatchGroup> _found = [];
+    private readonly List<Watch> _ready = [];
+    private volatile WatchSource _source = new(history, compacted);
+    private volatile bool _isStopped;
+    private int _count;
+    private int _waiting;
+    private int _isScheduled;
+
+    /// <summary>All changes up to this revision have been matched against the waiting watches.</summary>
+    private long _matchedRevision;
+
+    /// <summary>Schedules an action on another thread. Null selects the thread pool.</summary>
+    public Action<Action>? Run { get; set; }
+
+    /// <summary>How much recent history a compaction keeps in memory while watches are open.</summary>
+    public long RetainedBytes { get; set; } = 64 << 20;
+
+    public WatchSource Source => _source;
+
+    public bool IsStopped => _isStopped;
+
+    public int Count => Volatile.Read(ref _count);
+
+    private bool HasUnmatchedChanges => Volatile.Read(ref _waiting) > 0 && _source.History.Revision > Volatile.Read(ref _matchedRevision);
+
+    /// <param name="options">The keys and filters of the watch.</param>
+    /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
+    /// <param name="onReady">Called on any thread when a waiting watch has something to read. It must not block.</param>
+    /// <param name="now">The revision at which the client asked for the watch, if that was before this call.</param>
+    public Watch Open(WatchOptions options, long from, Action onReady, long? now = null)
+    {
+        // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
+        Interlocked.Increment(ref _count);
+        var watch = new Watch(this, options, from, now) { OnReady = onReady };
+        lock (_gate) _groups.Add(watch);
+        return watch;
+    }
+
+    /// <summary>
+    /// Returns the oldest revision that a compaction must keep for lagging watches, or the current <paramref name="revision"/> if there
+    /// are no watches. Only the thread that modifies the store may call this method.
+    /// </summary>
+    public long GetOldestNeeded(long revision) => Count == 0 ? revision : _source.History.FindRecent(RetainedBytes);
+
+    /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
+    public void Announce()
+    {
+        // Prevents a lost wakeup: either this thread sees a watch that is starting to wait, or that watch sees the new revision.
+        Interlocked.MemoryBarrier();
+        if (Volatile.Read(ref _waiting) > 0) Schedule();
+    }
+
+    /// <summary>Switches to the history of a newly installed snapshot.</summary>
+    public void ReplaceSource(KeyHistory history, CompactedRevision compacted) => _source = new(history, compacted);
+
+    /// <summary>Closes all watches when the node stops.</summary>
+    public void Stop()
+    {
+        var woken = new List<Watch>();
+        lock (_gate)
+        {
+            _isStopped = true;
+            WakeAll(woken);
+        }
+
+        foreach (var watch in woken) watch.OnReady();
+    }
+
+    /// <summary>
+    /// Returns the revision up to which a waiting watch has seen all changes. Returns null if the watch is not waiting, because it may
+    /// then have unread changes.
+    /// </summary>
+    public long? GetProgress(Watch watch)
+    {
+        var woken = new List<Watch>();
+        long? progress;
+        lock (_gate)
+        {
+            while (HasUnmatchedChanges) MatchBatch(woken);
+            progress = watch.IsWaiting ? Math.Max(_matchedRevision, Math.Min(watch.Next - 1, _source.History.Revision)) : null;
+        }
+
+        foreach (var other in woken) other.OnReady();
+        return progress;
+    }
+
+    void IThreadPoolWorkItem.Execute() => MatchAll();
+
+    /// <summary>Marks a watch as waiting. Returns false if it may have unread changes.</summary>
+    internal bool TryWait(Watch watch)
+    {
+        lock (_gate)
+        {
+            if (_isStopped || watch.Group is null) return false;
+            if (_waiting == 0) _matchedRevision = Math.Min(watch.Next - 1, _source.History.Revision);
+            else if (_matchedRevision >= watch.Next) return false;
+            watch.IsWaiting = true;
+            watch.Group.WaitingCount++;
+            Interlocked.Increment(ref _waiting);
+        }
+
+        if (HasUnmatchedChanges) Schedule();
+        return true;
+    }
+
+    internal void Close(Watch watch)
+    {
+        lock (_gate)
+        {
+            if (watch.Group is null) return;
+            if (watch.IsWaiting) StopWaiting(watch);
+            _groups.Remove(watch);
+        }
+
+        Interlocked.Decrement(ref _count);
+    }
+
+    private void Schedule()
+    {
+        if (Interlocked.Exchange(ref _isScheduled, 1) == 1) return;
+        if (Run is { } run) run(MatchAll);
+        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    }
+
+    /// <summary>Matches all new changes against the waiting watches. Runs on one thread at a time.</summary>
+    private void MatchAll()
+    {
+        do
+        {
+            while (HasUnmatchedChanges)
+            {
+                // Release the lock between batches, so that other callers are not blocked for long.
+                lock (_gate) MatchBatch(_ready);
+                foreach (var watch in _ready) watch.OnReady();
+                _ready.Clear();
+            }
+
+            Interlocked.Exchange(ref _isScheduled, 0);
+        }
+        while (HasUnmatchedChanges && Interlocked.Exchange(ref _isScheduled, 1) == 0);
+    }
+
+    private void MatchBatch(List<Watch> woken)
+    {
+        var (source, first, versions) = (_source, _matchedRevision + 1, 0);
+        var reader = source.History.ReadFrom(first);
+        var matchedRevision = reader.Latest;
+        while (reader.MoveNext())
+        {
+            var change = reader.Current;
+            if (++versions > VersionsPerTurn && change.ModRevision > first)
+            {
+                // Stop at a revision boundary. The next batch starts again at the beginning of this revision.
+                matchedRevision = change.ModRevision - 1;
+                break;
+            }
+
+            _groups.Find(change.Key, _found);
+            foreach (var group in _found) Wake(group, change, first, woken);
+            _found.Clear();
+        }
+
+        // Revisions were skipped, or compacted before they could be matched. Wake every watch, so that each can check its position.
+        if (source.History.Oldest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
+        Volatile.Write(ref _matchedRevision, matchedRevision);
+    }
+
+    private void Wake(WatchGroup group, KeyVersion change, long first, List<Watch> woken)
+    {
+        foreach (var watch in group.Watches)
+        {
+            // Skip watches that start at a later revision.
+            if (!watch.IsWaiting || change.ModRevision < watch.Next || !watch.Options.Accepts(change)) continue;
+            Wake(watch, first, woken);
+        }
+    }
+
+    private void WakeAll(List<Watch> woken)
+    {
+        foreach (var group in _groups.All)
+        {
+            foreach (var watch in group.Watches)
+            {
+                if (watch.IsWaiting) Wake(watch, _matchedRevision + 1, woken);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Wakes a watch and advances it to revision <paramref name="first"/>. The skipped revisions have no matching changes.
+    /// </summary>
+    private void Wake(Watch watch, long first, List<Watch> woken)
+    {
+        watch.Next = Math.Max(watch.Next, first);
+        StopWaiting(watch);
+        woken.Add(watch);
+    }
+
+    private void StopWaiting(Watch watch)
+    {
+        watch.IsWaiting = false;
+        watch.Group!.WaitingCount--;
+        Interlocked.Decrement(ref _waiting);
+    }
+}

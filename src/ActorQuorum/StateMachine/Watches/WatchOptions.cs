@@ -1,0 +1,15 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Watches;
+
+internal sealed record WatchOptions(KeyInterval Keys)
+{
+    public bool SkipsPuts { get; init; }
+
+    public bool SkipsDeletes { get; init; }
+
+    public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);
+
+    public bool Accepts(KeyVersion change) => !(change.IsLive ? SkipsPuts : SkipsDeletes);
+}

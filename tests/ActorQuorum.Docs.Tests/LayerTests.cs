@@ -1,0 +1,50 @@
+using System.Text.RegularExpressions;
+
+namespace ActorQuorum.Docs.Tests;
+
+/// <summary>The code has the layers that docs/architecture.md describes.</summary>
+public sealed partial class LayerTests
+{
+    /// <summary>A simulated node calls its invariants, and they inspect it. So each simulator counts as one folder.</summary>
+    private static readonly string[] s_simulators = ["Cluster", "Voting"];
+
+    public static TheoryData<string> Projects =>
+        [.. Directory.GetDirectories(Path.Combine(Repository.Root, "src"), "ActorQuorum*").Select(folder => Path.GetFileName(folder))];
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void No_folders_use_each_other_in_a_circle(string project)
+    {
+        string Unit(string folder) =>
+            project == "ActorQuorum.TestKit" && s_simulators.Contains(TopOf(folder)) ? TopOf(folder) : folder;
+
+        var uses = FolderGraph.Read(project);
+        FindCircles(uses, Unit).ShouldBeEmpty();
+        FindCircles(uses, TopOf).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_layer_of_the_node_uses_only_those_above_it_in_the_table()
+    {
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "architecture.md"));
+        var layers = LayerRow().Matches(page).Select(row => row.Groups[1].Value).ToList();
+        var uses = FolderGraph.Read("ActorQuorum");
+
+        uses.SelectMany(use => new[] { TopOf(use.From), TopOf(use.To) }).Distinct().ShouldBe(layers, ignoreOrder: true);
+        uses.Where(use => layers.IndexOf(TopOf(use.To)) > layers.IndexOf(TopOf(use.From))).ShouldBeEmpty();
+    }
+
+    private static string TopOf(string folder) => folder.Split('/')[0];
+
+    /// <summary>Drops the uses by folders that nothing uses, and of folders that use nothing. Only circles keep any.</summary>
+    private static List<FolderUse> FindCircles(IEnumerable<FolderUse> all, Func<string, string> getUnit)
+    {
+        var uses = all.Select(use => use with { From = getUnit(use.From), To = getUnit(use.To) }).Where(use => use.From != use.To).ToList();
+        while (uses.Find(use => !uses.Exists(next => next.From == use.To) || !uses.Exists(last => last.To == use.From)) is { } end)
+            uses.Remove(end);
+        return uses;
+    }
+
+    [GeneratedRegex(@"^\| \[`(\w+)/`\]", RegexOptions.Multiline)]
+    private static partial Regex LayerRow();
+}

@@ -1,0 +1,175 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.Tests.Durability;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+/// <summary>If part of a data directory is lost, the node refuses to start and deletes nothing.</summary>
+[Trait("Row", "RP-7")]
+[Trait("Row", "CO-4")]
+[Trait("Row", "CO-5")]
+public sealed class PartialLossTests
+{
+    private const string Home = "data";
+    private static readonly string s_identityPath = Path.Combine(Home, "identity");
+    private static readonly NodeOptions s_options = new()
+    {
+        Name = "n1",
+        DataDirectory = Home,
+        ClusterName = "c",
+        Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
+    };
+
+    private static readonly ClusterIdentity s_configured = ClusterIdentity.Create(s_options);
+
+    [Theory]
+    [InlineData(0, "data in log and snapshots,")]
+    [InlineData(1, "data in log-1 and snapshots-1,")]
+    [InlineData(2, "data in log-2 and snapshots-2,")]
+    [InlineData(3, "data in log-3 and snapshots-3,")]
+    public void A_node_with_data_does_not_start_without_its_identity(int era, string expected)
+    {
+        SimulatedDisk disk = CreateDisk();
+        for (int i = 0; i < era; i++) MakeSolo(disk);
+        disk.Delete(s_identityPath);
+
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
+
+        message.ShouldContain(expected);
+        message.ShouldContain($"the file {s_identityPath} is missing");
+        message.ShouldContain("move the whole directory away");
+    }
+
+    [Fact]
+    public void A_reset_node_does_not_start_without_its_identity()
+    {
+        SimulatedDisk disk = CreateDisk();
+        using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
+            node.Reset(() => 0x333);
+        disk.Delete(s_identityPath);
+
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in log-1,");
+    }
+
+    [Fact]
+    public void A_node_with_snapshots_does_not_start_without_identity_and_log()
+    {
+        SimulatedDisk disk = CreateDisk();
+        disk.Delete(s_identityPath);
+        foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log"))) disk.Delete(path);
+
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in snapshots,");
+    }
+
+    [Fact]
+    public void A_node_with_data_does_not_join_a_cluster_without_its_identity()
+    {
+        SimulatedDisk disk = CreateDisk();
+        MakeSolo(disk);
+        disk.Delete(s_identityPath);
+        var join = new ClusterJoin(0xC1, new MemberId(7), [new(new(8), "n8", "h8:1", "h8:2")]);
+
+        ShouldRefuseWithoutChanges(disk, () => NodeIdentity.Find(disk, s_options with { Join = join }))
+            .ShouldContain("data in log-1 and snapshots-1,");
+    }
+
+    [Fact]
+    public void A_node_does_not_start_if_its_identity_is_older_than_its_data()
+    {
+        SimulatedDisk disk = CreateDisk();
+        byte[] older = disk.Bytes(s_identityPath).ToArray();
+        MakeSolo(disk);
+        disk = SimulatedDisk.Restore(2, new Dictionary<string, byte[]>(disk.Image()) { [s_identityPath] = older });
+
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
+        message.ShouldContain("log has no log");
+        message.ShouldContain("log-1 and snapshots-1 contain data");
+        ShouldRefuseWithoutChanges(disk, () => OfflineNodeStore.Open(disk, s_options)).ShouldContain("log-1 and snapshots-1 contain data");
+    }
+
+    [Fact]
+    public void A_node_does_not_start_without_the_log_of_its_era()
+    {
+        SimulatedDisk disk = CreateDisk();
+        MakeSolo(disk);
+        foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log-1"))) disk.Delete(path);
+
+        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("log-1 has no log");
+    }
+
+    [Fact]
+    public void The_identity_file_decides_which_of_two_eras_is_used()
+    {
+        SimulatedDisk disk = CreateDisk();
+        var before = disk.Image();
+        MakeSolo(disk);
+        var both = new Dictionary<string, byte[]>(before);
+        foreach ((string path, byte[] bytes) in disk.Image()) both[path] = bytes;
+        disk = SimulatedDisk.Restore(2, both);
+
+        using NodeStorage storage = Open(disk);
+
+        storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.FoundingEntries);
+        disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_directory_with_only_a_lock_file_counts_as_new()
+    {
+        var disk = new SimulatedDisk(1);
+        disk.CreateDirectory(Home);
+        DataDirectory.AcquireLock(disk, Home).Dispose();
+
+        using NodeStorage storage = Open(disk);
+
+        storage.Durable.State.ShouldBe(HardState.Initial);
+    }
+
+    private static string ShouldRefuseWithoutChanges(SimulatedDisk disk, Action start)
+    {
+        var before = disk.Image().Where(IsData).ToDictionary();
+        string message = Should.Throw<DataDirectoryException>(start).Message;
+        var after = disk.Image().Where(IsData).ToDictionary();
+        after.Keys.ShouldBe(before.Keys, ignoreOrder: true);
+        foreach ((string path, byte[] bytes) in before) after[path].ShouldBe(bytes, path);
+        return message;
+
+        static bool IsData(KeyValuePair<string, byte[]> file) => Path.GetFileName(file.Key) is not ("lock" or "holder");
+    }
+
+    private static void MakeSolo(SimulatedDisk disk)
+    {
+        using OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options);
+        node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+    }
+
+    private static NodeStorage Open(SimulatedDisk disk)
+    {
+        NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x999, new KeyValueStore());
+        storage.Log.Dispose();
+        return storage;
+    }
+
+    /// <summary>A node with nine entries and a snapshot of the first five.</summary>
+    private static SimulatedDisk CreateDisk()
+    {
+        var disk = new SimulatedDisk(1);
+        using NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
+        var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
+        Entry[] entries =
+            [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];
+        storage.Log.Write([new PersistRequest(0, state, 0, [.. entries], 9, 0, 1, [])]);
+        storage.Log.Flush();
+        var store = new KeyValueStore();
+        foreach (Entry entry in entries[..5]) store.Apply(entry.Index, entry.Payload);
+        SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(5, term: 4, storage.ClusterId), store);
+        storage.Log.Dispose();
+        return disk;
+    }
+}

@@ -1,0 +1,55 @@
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Tests.Actors.Routing;
+
+namespace ActorQuorum.Tests.Duties;
+
+/// <summary>A node can collect the status of the other members even without a leader.</summary>
+public sealed class SurveyTests
+{
+    private readonly NodeRig _node = new();
+    private readonly List<ClusterSurvey> _answers = [];
+
+    private static NodeSummary Summary { get; } = new() { Version = "1.2.3" };
+
+    [Fact]
+    public void A_survey_ends_when_all_members_have_answered()
+    {
+        _node.Tell(new SurveyMembers(_answers.Add));
+        var (to, request) = _node.Peers.Take().ShouldHaveSingleItem();
+        to.ShouldBe(NodeRig.Other);
+        _answers.ShouldBeEmpty();
+        _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(((SummaryRequest)request).Number, Summary)));
+        _answers.ShouldHaveSingleItem().Members.Select(member => member.Summary?.Version).ShouldBe([ProductVersion.Text, "1.2.3"]);
+    }
+
+    [Fact]
+    public void A_survey_does_not_wait_for_a_member_that_cannot_be_reached()
+    {
+        _node.Peers.IsUp = false;
+        _node.Tell(new SurveyMembers(_answers.Add));
+        _answers.ShouldHaveSingleItem().Members[1].ShouldSatisfyAllConditions(
+            other => other.IsConnected.ShouldBeFalse(), other => other.Summary.ShouldBeNull());
+    }
+
+    [Fact]
+    public void A_survey_waits_only_briefly_for_an_unresponsive_member()
+    {
+        _node.Tell(new SurveyMembers(_answers.Add));
+        _node.Advance(TimeSpan.FromMilliseconds(100));
+        _answers.ShouldBeEmpty();
+        _node.Advance(TimeSpan.FromMilliseconds(200));
+        _answers.ShouldHaveSingleItem().Members[1].ShouldSatisfyAllConditions(
+            other => other.IsConnected.ShouldBeTrue(), other => other.Summary.ShouldBeNull());
+    }
+
+    [Fact]
+    public void A_member_reports_its_status_without_a_leader()
+    {
+        _node.Tell(new FromPeer(NodeRig.Other, new SummaryRequest(7)));
+        var reply = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<SummaryReply>();
+        (reply.Number, reply.Summary.Leader).ShouldBe((7, MemberId.None));
+    }
+}

@@ -1,0 +1,41 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Requests;
+using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
+
+namespace ActorQuorum.Tests.Node.Instances;
+
+public sealed class ExpensiveRequestTests
+{
+    // 3,000 scans of all keys that start with "k".
+    private static readonly RequestOp[] s_scans =
+        [.. Enumerable.Repeat(Nested([.. Enumerable.Repeat(Version("k", Compare.Types.CompareResult.Equal, 1, "l"), 60)], []), 50)];
+
+    // Puts 600 keys that start with "k".
+    private static readonly RequestOp[] s_puts =
+        [.. Enumerable.Range(0, 10).Select(i => Nested([.. Enumerable.Range(0, 60).Select(j => Put($"k{i}/{j}"))]))];
+
+    [Fact]
+    public async Task Expensive_writes_are_checked_and_proposed_one_at_a_time()
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(1);
+        var command = Encode([.. s_scans, .. s_puts]);
+
+        var results = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => cluster["n1"].ProposeAsync(command))).InTime();
+
+        results.Count(result => result == Refusal.TooMuchWork.At(2)).ShouldBe(4, "only the first transaction finds an empty store");
+    }
+
+    [Fact]
+    public async Task A_read_that_would_visit_millions_of_keys_is_refused()
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(1);
+        var node = cluster["n1"];
+        await node.ProposeAsync(Encode(s_puts));
+
+        (await node.QueryAsync(Encode(s_scans), Consistency.Linearizable)).ShouldBe(Refusal.TooMuchWork.At(2));
+        (await node.QueryAsync(Encode(s_scans[..20]), Consistency.Linearizable)).Error.ShouldBeNull();
+    }
+
+    private static ReadOnlyMemory<byte> Encode(params RequestOp[] operations) => Command.Encode(CommandKind.Txn, Do(operations));
+}

@@ -1,0 +1,182 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth;
+
+namespace ActorQuorum.Tests.StateMachine.Auth;
+
+public sealed class AuthStateTests
+{
+    private readonly AuthRig _rig = new();
+
+    [Theory]
+    [InlineData("", "enable", "9 etcdserver: root user does not exist")]
+    [InlineData("user add root", "enable", "9 etcdserver: root user does not have root role")]
+    [InlineData("user add root; user grant root root; enable", "enable", "")]
+    [InlineData("", "disable", "")]
+    [InlineData("", "user add ''", "3 etcdserver: user name is empty")]
+    [InlineData("user add a", "user add a", "9 etcdserver: user name already exists")]
+    [InlineData("", "user delete a", "9 etcdserver: user name not found")]
+    [InlineData("", "user password a", "9 etcdserver: user name not found")]
+    [InlineData("role add r", "user grant a r", "9 etcdserver: user name not found")]
+    [InlineData("user add a", "user grant a r", "9 etcdserver: role name not found")]
+    [InlineData("user add a; role add r; user grant a r", "user grant a r", "")]
+    [InlineData("", "user revoke a r", "9 etcdserver: user name not found")]
+    [InlineData("user add a", "user revoke a r", "9 etcdserver: role is not granted to the user")]
+    [InlineData("", "role add ''", "3 etcdserver: role name is empty")]
+    [InlineData("role add r", "role add r", "9 etcdserver: role name already exists")]
+    [InlineData("", "role delete r", "9 etcdserver: role name not found")]
+    [InlineData("", "role grant r a", "9 etcdserver: role name not found")]
+    [InlineData("role add r", "role grant r ''", "3 etcdserver: invalid auth management")]
+    [InlineData("role add r", "role grant r b a", "3 etcdserver: invalid auth management")]
+    [InlineData("role add r", "role grant r b \0", "")]
+    [InlineData("", "role revoke r a", "9 etcdserver: role name not found")]
+    [InlineData("role add r; role grant r a c", "role revoke r a b", "9 etcdserver: permission is not granted to the role")]
+    [InlineData("user add root; user grant root root; enable", "user delete root", "3 etcdserver: invalid auth management")]
+    [InlineData("user add root; user grant root root; enable", "user revoke root root", "3 etcdserver: invalid auth management")]
+    [InlineData("user add root; user grant root root; role add root; enable", "role delete root", "3 etcdserver: invalid auth management")]
+    [InlineData("user add root; user grant root root; role add root; enable; disable", "role delete root", "")]
+    public void A_change_is_refused_as_in_etcd(string before, string change, string error)
+    {
+        _rig.MustApply(before.Split("; ", StringSplitOptions.RemoveEmptyEntries));
+        var state = _rig.State;
+
+        var result = _rig.Apply(AuthRig.Parse(change), Caller.Process);
+
+        (result.IsSuccess ? "" : $"{result.Code} {result.Error}").ShouldBe(error);
+        if (!result.IsSuccess) _rig.State.ShouldBeSameAs(state);
+    }
+
+    [Fact]
+    public void Each_change_increments_the_auth_revision_but_not_the_store_revision()
+    {
+        _rig.State.Revision.ShouldBe(1);
+        _rig.MustApply("user add root", "user grant root root", "role add r", "role grant r a", "enable");
+        (_rig.State.Revision, _rig.Store.Revision).ShouldBe((5, 1));
+        _rig.MustApply("user grant root root", "enable");
+        _rig.State.Revision.ShouldBe(5, "nothing changed");
+        _rig.MustApply("disable");
+        _rig.State.Revision.ShouldBe(6);
+    }
+
+    [Fact]
+    public void A_deleted_role_is_revoked_from_all_users()
+    {
+        _rig.MustApply("role add r", "role add s", "user add a", "user grant a s", "user grant a r");
+        _rig.State.Users["a"].Roles.ShouldBe(["r", "s"]);
+        _rig.MustApply("role delete r");
+        _rig.State.Users["a"].Roles.ShouldBe(["s"]);
+    }
+
+    [Fact]
+    public void A_permission_for_the_same_range_replaces_the_previous_one()
+    {
+        _rig.MustApply("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
+        _rig.State.Roles["r"].Permissions
+            .Select(permission => (
+                permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
+            .ShouldBe([("ab", KeyAccess.Read), ("ac", KeyAccess.ReadWrite), ("b", KeyAccess.Read)]);
+        _rig.MustApply("role revoke r a c");
+        _rig.State.Roles["r"].Permissions.Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_snapshot_restores_users_and_roles()
+    {
+        var rig = AuthRig.Enabled();
+        rig.Add("alice", (KeyAccess.Write, "a", "b"), (KeyAccess.Read, "c", ""));
+        rig.MustApply("user password alice");
+
+        var restored = new KeyValueStore();
+        var restore = restored.BeginRestore();
+        restore.Read(StateStream.Of(rig.Store));
+        restore.Install();
+
+        restored.Auth.Encode().ShouldBe(rig.State.Encode());
+        restored.Auth.IsEnabled.ShouldBeTrue();
+        restored.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
+        ContentDigest.Compute(restored.View).ShouldBe(ContentDigest.Compute(rig.Store.View));
+        rig.MustApply("user add bob");
+        ContentDigest.Compute(restored.View).ShouldNotBe(ContentDigest.Compute(rig.Store.View));
+    }
+
+    [Fact]
+    public void Damaged_users_and_roles_change_the_hash_that_members_compare()
+    {
+        var (one, other, damaged) = (AuthRig.Enabled(), AuthRig.Enabled(), AuthRig.Enabled());
+        one.Add("alice", [2]);
+        other.Add("alice", [2]);
+        damaged.Add("alice", [3]);
+        Hash(one).ShouldBe(Hash(other));
+        Hash(one).ShouldNotBe(Hash(damaged));
+
+        static ulong? Hash(AuthRig rig)
+        {
+            using var scan = new DigestScan(rig.Store.View, rig.Store.Revision);
+            return scan.Finish();
+        }
+    }
+
+    [Fact]
+    public void Each_auth_change_produces_a_new_version()
+    {
+        var versions = new List<long>();
+        string[] changes =
+            ["user add root", "user grant root root", "enable", "user add a", "disable", "enable", "disable", "user delete a"];
+        foreach (var change in changes)
+        {
+            _rig.MustApply(change);
+            versions.Add(_rig.Store.Auth.Version);
+        }
+
+        versions.ShouldBe(versions.Distinct());
+    }
+
+    [Fact]
+    public void A_restarted_node_admits_no_client_before_it_knows_whether_authentication_is_enabled()
+    {
+        var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("enable"), Caller.Process));
+        var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
+        var started = new StartupAuthGuard(new(HardState.Initial, [enable, other]));
+
+        AccessRules.CheckRoot(started.GetState(_rig.Store.Publish(1, 1)), default).ShouldBe(AuthRefusal.NoUser);
+        started.GetState(_rig.Store.Publish(2, 1)).ShouldBeSameAs(_rig.State);
+
+        // The snapshot includes the command.
+        started = new(new(HardState.Initial, [enable, other]) { Snapshot = SnapshotMetadata.None with { Index = 2 } });
+        started.GetState(_rig.Store.Publish(0, 1)).ShouldBeSameAs(_rig.State);
+    }
+
+    [Theory]
+    [InlineData("user add a", false)]
+    [InlineData("disable", true)]
+    public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
+    {
+        var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
+        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
+
+        (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked)
+            .ShouldBe((true, isLocked));
+        (started.IsReplaying(_rig.Store.Publish(2, 1)), started.GetState(_rig.Store.Publish(2, 1)) == AuthState.Locked)
+            .ShouldBe((false, false));
+    }
+
+    [Fact]
+    public void A_restarted_node_does_not_wait_for_a_command_that_a_new_leader_replaced()
+    {
+        var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("disable"), Caller.Process));
+        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
+
+        started.IsReplaying(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeFalse();
+        started.GetState(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeSameAs(_rig.State);
+    }
+
+    [Fact]
+    public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
+    {
+        var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
+        new StartupAuthGuard(new(HardState.Initial, [damaged]))
+            .GetState(_rig.Store.Publish(1, 1)).ShouldBeSameAs(_rig.State);
+        _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
+    }
+}

@@ -1,0 +1,102 @@
+using ActorQuorum.StateMachine.Auth;
+
+namespace ActorQuorum.Tests.StateMachine.Auth;
+
+public sealed class AuthTokensTests
+{
+    private static readonly TimeSpan s_almostLifetime = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
+
+    private readonly AuthRig _rig = AuthRig.Enabled();
+    private readonly ManualTime _time = new();
+    private readonly AuthTokens _issuer;
+    private readonly AuthTokens _other;
+
+    public AuthTokensTests()
+    {
+        _rig.Add("alice");
+        _time.Advance(TimeSpan.FromDays(20_000));
+        (_issuer, _other) = (new(_time), new(_time));
+    }
+
+    [Fact]
+    public void A_token_works_on_every_member()
+    {
+        var token = Issue();
+        _issuer.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
+        _other.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
+    }
+
+    [Fact]
+    public void An_unused_token_expires()
+    {
+        var token = Issue();
+        for (var i = 0; i < 3; i++)
+        {
+            _time.Advance(s_almostLifetime);
+            _issuer.Find(_rig.State, token).ShouldNotBeNull();
+        }
+
+        _other.Find(_rig.State, token).ShouldBeNull("the token was not used on this member");
+        _time.Advance(AuthTokens.Lifetime + TimeSpan.FromSeconds(1));
+        _issuer.Find(_rig.State, token).ShouldBeNull();
+        _issuer.Find(_rig.State, token).ShouldBeNull("an expired token stays invalid");
+    }
+
+    [Theory]
+    [InlineData("user password alice")]
+    [InlineData("user delete alice")]
+    [InlineData("user delete alice; user add alice")]
+    public void A_token_is_invalidated_when_the_password_changes_or_the_user_is_deleted(string changes)
+    {
+        var token = Issue();
+        _issuer.Find(_rig.State, token).ShouldNotBeNull();
+        _rig.MustApply(changes.Split("; "));
+        _issuer.Find(_rig.State, token).ShouldBeNull();
+        _other.Find(_rig.State, token).ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_token_is_invalidated_when_authentication_is_disabled()
+    {
+        var token = Issue();
+        _issuer.Find(_rig.State, token).ShouldNotBeNull();
+        _rig.MustApply("disable", "enable");
+        _issuer.Find(_rig.State, token).ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_token_survives_role_changes()
+    {
+        var token = Issue();
+        _rig.MustApply("role add other", "user grant alice other", "user add bob");
+        _other.Find(_rig.State, token).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public void A_changed_token_is_invalid()
+    {
+        var token = Issue();
+        for (var i = 0; i < token.Length; i++)
+            _issuer.Find(_rig.State, string.Concat(token.AsSpan(0, i), token[i] == 'A' ? "Q" : "A", token.AsSpan(i + 1))).ShouldBeNull();
+        foreach (var other in new[] { "", ".", "abc.12", new string('A', 1000), token[..^4], token + "AAAA" })
+            _issuer.Find(_rig.State, other).ShouldBeNull(other);
+    }
+
+    [Theory]
+    [InlineData(" ")]
+    [InlineData("\n\n")]
+    [InlineData("=")]
+    [InlineData("==")]
+    public void A_token_with_characters_that_the_decoder_ignores_is_invalid(string ignored)
+    {
+        for (var user = "bob"; user.Length < 6; user += "b")
+        {
+            _rig.Add(user);
+            var token = _issuer.Issue(_rig.State, _rig.State.Users[user]);
+            _other.Find(_rig.State, token + ignored).ShouldBeNull();
+            _other.Find(_rig.State, token).ShouldNotBeNull();
+        }
+    }
+
+    private string Issue() => _issuer.Issue(_rig.State, _rig.State.Users["alice"]);
+}
