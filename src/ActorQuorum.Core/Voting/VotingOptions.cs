@@ -68,8 +68,8 @@ internal sealed record VotingOptions
     public int MaxMembers { get; init; } = 1000;
 
     /// <summary>
-    /// The tolerated drift rate of each clock, 23% by default. Pausing a process is safe, because its clock keeps running.
-    /// Suspending a machine is not.
+    /// The drift rate of each clock that the lease tolerates. A master steps down up to one tick later, which lowers the safe rate
+    /// (docs/constant-election.md). Pausing a process is safe, because its clock keeps running. Suspending a machine is not.
     /// </summary>
     public double DriftBound => (LostAfter - StopAfter) / (LostAfter + StopAfter);
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;

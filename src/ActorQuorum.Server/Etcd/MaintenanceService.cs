@@ -3,8 +3,10 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Server.Http;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using Grpc.Core;
 

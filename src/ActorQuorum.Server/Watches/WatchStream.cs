@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.StateMachine.History;

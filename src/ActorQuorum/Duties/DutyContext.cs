@@ -31,7 +31,7 @@ internal sealed class DutyContext(NodeSetup node, Func<TimeSpan> now, Action<obj
     /// The role, term and leader as last reported to the duties. The published status can be ahead. Acting on it would carry a duty's
     /// timers from an earlier term into the new one.
     /// </summary>
-    public CoreStatus Core { get; private set; } = node.View.Core;
+    public CoreStatus Core { get; private set; } = CoreStatus.Initial;
 
     public bool IsLeading => Core.Role == Role.Leader;
 

@@ -5,6 +5,8 @@ namespace ActorQuorum.NodeState;
 /// <summary>An immutable copy of the Raft core's state, published for the rest of the node.</summary>
 internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, bool CanVote)
 {
+    public static CoreStatus Initial { get; } = new(Role.Follower, 0, MemberId.None, 0, 0, CanVote: false);
+
     public MemberTrouble Trouble { get; init; }
 
     public static CoreStatus From(RaftCore core) =>

@@ -13,7 +13,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     private volatile bool _isDetached;
     private volatile int _mostMembers;
     private bool _wasMember;
-    private volatile CoreStatus _core = new(Role.Follower, 0, MemberId.None, 0, 0, false);
+    private volatile CoreStatus _core = CoreStatus.Initial;
     private volatile PublishedState _state = first;
     private volatile DiskSpace _diskSpace;
     private readonly Lock _announceLock = new();

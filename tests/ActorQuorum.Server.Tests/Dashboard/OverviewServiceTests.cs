@@ -63,8 +63,8 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task A_node_without_survey_support_returns_not_implemented()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var server = await ServerRig.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
+        using var client = new JsonClient(server.Address);
         (await client.PostAsync(Overview, "{}")).Status.ShouldBe(501);
     }
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Cluster.Recording;
+using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 

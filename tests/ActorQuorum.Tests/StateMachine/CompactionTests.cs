@@ -61,10 +61,10 @@ public sealed class CompactionTests
         var remaining = CountStored(lazy).Versions;
         remaining.ShouldBeGreaterThan(Large / 2, "the command itself deletes only a limited number of versions");
         var digest = Digest(lazy);
-        for (var steps = 0; remaining > 3; steps++)
+        while (remaining > 3)
         {
-            // Each later read and write deletes a few old versions.
-            _ = steps % 2 == 0 ? lazy.View : (object)DeleteNothing(lazy);
+            // Each later write deletes a few old versions.
+            DeleteNothing(lazy);
             var now = CountStored(lazy).Versions;
             (remaining - now).ShouldBeInRange(1, 200);
             remaining = now;

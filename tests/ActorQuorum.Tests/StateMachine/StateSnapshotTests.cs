@@ -79,10 +79,7 @@ public sealed class StateSnapshotTests
         var store = CreateStore(2_000);
         var capture = store.Capture();
         Compact(store, store.Revision);
-        for (var i = 0; i < 1_000; i++)
-        {
-            _ = store.View;
-        }
+        store.FreeMemory();
 
         CountStored(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
         capture.Dispose();

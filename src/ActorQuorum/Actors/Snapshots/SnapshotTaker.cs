@@ -33,7 +33,9 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
 
     public void Continue()
     {
-        if (_draft is not { IsBusy: false } draft || !_writeRate.HasCapacity(context.Now)) return;
+        if (_draft is not { IsBusy: false } draft) return;
+        if (!draft.HasMore && !disk.Snapshots.WouldReplaceOpenFile(draft.Head.Index)) Place(draft);
+        if (!draft.HasMore || !_writeRate.HasCapacity(context.Now)) return;
         draft.IsBusy = true;
         disk.Run(
             () => RunGuarded(draft, () => WritePiece(draft)),
@@ -80,7 +82,6 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
         draft.IsBusy = false;
         _writeRate.Spend(draft.PieceBytes);
         if (draft.IsDiskFull) AbandonDraft(draft);
-        else if (!draft.HasMore) Place(draft);
     }
 
     private void Place(SnapshotDraft draft)

@@ -112,6 +112,12 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return _newest = new SnapshotFile(path, header, sizeBytes);
     }
 
+    /// <summary>Whether a commit would replace a discarded file that is still being read, which Windows does not allow.</summary>
+    public bool WouldReplaceOpenFile(long index)
+    {
+        lock (_gate) return _newest?.Header.Index != index && _readers.ContainsKey(GetPath(index));
+    }
+
     /// <summary>
     /// Stops offering a snapshot that a follower reported as damaged. The file is kept until a new snapshot replaces it, because a
     /// restart may still need it.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -14,7 +13,7 @@ internal sealed record Lease(long Id, long TtlSeconds, ImmutableSortedSet<byte[]
 
 /// <summary>
 /// The leases of a store. The table is immutable, so views, snapshots and transaction rollbacks only need to keep a reference.
-/// Deadlines are not part of the replicated state: the leader's <see cref="LeaseClock"/> tracks them.
+/// Deadlines are not part of the replicated state: the leader's <c>LeaseClock</c> tracks them.
 /// </summary>
 internal sealed class LeaseTable
 {

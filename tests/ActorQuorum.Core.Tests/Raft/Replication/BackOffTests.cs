@@ -95,6 +95,7 @@ public sealed class BackOffTests
         node.Receive(peer.Refuses(8, 10, 5, 4));
         peer.Take().ShouldBeEmpty();
         node.Receive(peer.Acknowledges(8, 11));
+        peer.Take<Heartbeat>().Round.ShouldBe(Heartbeat.CommitNotice);
         node.Receive(peer.Refuses(8, 10, 5, 4));
         peer.Take().ShouldBeEmpty();
         node.Core.Followers[0].MatchIndex.ShouldBe(11);

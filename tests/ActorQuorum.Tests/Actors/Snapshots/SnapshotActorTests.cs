@@ -11,6 +11,23 @@ public sealed class SnapshotActorTests
     private const ulong OtherTransfer = 0xB;
     private readonly SnapshotActorRig _rig = new();
 
+    /// <summary>The simulated disk follows the rules of Windows, where an open file cannot be replaced.</summary>
+    [Fact]
+    public void A_damaged_snapshot_is_replaced_only_after_its_last_reader_has_closed_it()
+    {
+        var damaged = _rig.StoreSnapshot();
+        var reader = _rig.Snapshots.Open(damaged);
+        _rig.Snapshots.Discard(damaged);
+        _rig.Take(index: 9);
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        _rig.Snapshots.Newest.ShouldBeNull();
+
+        reader.Dispose();
+        _rig.Snapshots.Release(damaged);
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        _rig.Snapshots.Newest!.Header.Index.ShouldBe(9);
+    }
+
     [Fact]
     public void An_offer_from_a_former_leader_does_not_replace_a_newer_transfer()
     {

@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>Election safety (Raft figure 3): there is at most one leader per term.</summary>

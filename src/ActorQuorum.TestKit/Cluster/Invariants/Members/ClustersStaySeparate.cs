@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.TestKit.Cluster.Invariants.Replication;
+using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 

@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>Leader append-only (Raft figure 3): a leader never overwrites or deletes entries of its own log.</summary>

@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>Leader completeness (Raft figure 3, §5.4.3): a leader holds every entry that was committed in an earlier term.</summary>

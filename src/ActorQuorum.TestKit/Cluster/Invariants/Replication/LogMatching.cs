@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>

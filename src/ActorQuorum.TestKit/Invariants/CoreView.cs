@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
 
-namespace ActorQuorum.TestKit.Cluster.Invariants;
+namespace ActorQuorum.TestKit.Invariants;
 
 /// <summary>The values of a core that invariants compare before and after a step.</summary>
 internal readonly record struct CoreView(Role Role, long Term, long LastIndex, long Generation, long CommitIndex, long AppliedIndex)

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 
-namespace ActorQuorum.Server.Etcd;
+namespace ActorQuorum.Server.Http;
 
 internal static class NodeAlarms
 {

@@ -1,5 +1,3 @@
-using ActorQuorum.TestKit.Cluster.Invariants;
-
 namespace ActorQuorum.TestKit.Invariants;
 
 /// <summary>Counts the events in a run, so that tests can verify that cases such as log truncation were actually exercised.</summary>

@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 
-namespace ActorQuorum.Server.Etcd;
+namespace ActorQuorum.Server.Calls;
 
 /// <summary>etcd's ResponseHeader: the cluster and member that answered, the store's revision and the member's term.</summary>
 internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, long Revision, long Term)
