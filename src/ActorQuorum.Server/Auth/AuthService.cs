@@ -4,7 +4,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;

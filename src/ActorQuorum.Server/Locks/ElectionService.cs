@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Requests;

@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Calls;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
 using Google.Protobuf;
 using Grpc.Core;

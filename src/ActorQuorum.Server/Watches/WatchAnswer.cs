@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
-using ActorQuorum.Server.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;

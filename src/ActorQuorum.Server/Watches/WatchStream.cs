@@ -3,7 +3,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Watches;

@@ -14,7 +14,7 @@ namespace ActorQuorum.StateMachine;
 /// <summary>
 /// The key-value store, with etcd's revision semantics. A put increments the store's revision, and so does a delete that matches a key.
 /// A txn increments it once for all its writes. A deleted key keeps its history behind a tombstone. A compaction makes older revisions
-/// unreadable immediately, but their memory is freed incrementally by later commands. One thread applies commands, and any thread can
+/// unreadable immediately, but their memory is freed in steps, by commands and ticks. One thread applies commands, and any thread can
 /// read views.
 /// </summary>
 internal sealed partial class KeyValueStore

@@ -38,7 +38,7 @@ public sealed class SimulationRunTests
     public void Nodes_have_equal_data_after_automatic_compactions_under_all_faults()
     {
         var compacted = 0;
-        for (var seed = 1UL; seed <= 8; seed++)
+        for (var seed = 1UL; seed <= 40 && compacted <= 3; seed++)
         {
             var run = new SimulationRun(
                 new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), CompactsItself = true, Snapshots = true });

@@ -12,6 +12,26 @@ public sealed class EventLoopTests
 
     public EventLoopTests() => _loop = new EventLoop(_time, _errors.Enqueue);
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_lent_thread_runs_the_first_pass_only_if_it_has_time(bool hasTime)
+    {
+        var loop = new EventLoop(TimeProvider.System, _ => { });
+        var ranOn = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var ranEarly = true;
+        var lender = new Thread(() =>
+        {
+            EventLoop.Lend();
+            loop.Execute(new Akka.Dispatch.ActionRunnable(() => ranOn.SetResult(Thread.CurrentThread)));
+            ranEarly = ranOn.Task.IsCompleted;
+            EventLoop.EndLending(hasTime);
+        });
+        lender.Start();
+        (await ranOn.Task.InTime() == lender).ShouldBe(hasTime);
+        ranEarly.ShouldBeFalse();
+    }
+
     [Fact]
     public async Task Work_from_all_threads_runs_in_order()
     {

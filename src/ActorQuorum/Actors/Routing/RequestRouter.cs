@@ -12,6 +12,8 @@ namespace ActorQuorum.Actors.Routing;
 /// <summary>Takes each request to the local core, the published state or the leader, and answers it exactly once.</summary>
 internal sealed class RequestRouter(NodeContext context, NodeSetup node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
 {
+    private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
+
     private readonly RequestOutbox _outbox = new(node.Peers, node.Memory);
     private readonly List<Request> _reads = [];
     private readonly List<(long RequestId, long Index)> _waits = [];
@@ -157,7 +159,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         foreach (var request in pending.All())
         {
             if (request.Stage == RequestStage.Waiting || request.IsQuery) pending.Fail(request, reason.Error, reason.Text);
-            else pending.Fail(request, QuorumError.OutcomeUnknown, reason.Unanswered);
+            else pending.Fail(request, QuorumError.OutcomeUnknown, request.Result is null ? reason.Unanswered : AppliedElsewhere);
         }
 
         _outbox.Flush();

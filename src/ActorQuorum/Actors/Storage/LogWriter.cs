@@ -17,7 +17,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
     private List<PersistRequest> _writing = [];
     private Action? _closed;
 
-    /// <summary>Whoever sets this flag may use the log and <see cref="_writing"/>, until the flag is cleared.</summary>
+    /// <summary>Only the thread that set this flag, or its disk job, may use the log and <see cref="_writing"/>.</summary>
     private bool _isBusy;
 
     public int GatheringCount => _next.Count;

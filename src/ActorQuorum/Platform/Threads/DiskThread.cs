@@ -52,6 +52,14 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         _job = default;
         write();
         flush();
-        done();
+        EventLoop.Lend();
+        try
+        {
+            done();
+        }
+        finally
+        {
+            EventLoop.EndLending(hasTime: _job.Write is null);
+        }
     }
 }

@@ -4,7 +4,8 @@ using Akka.Dispatch;
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// Runs actors one at a time, in the order in which they became ready. It borrows a thread from the pool while there is work.
+/// Runs actors one at a time, in the order in which they became ready. It borrows a thread from the pool while there is work. Waking
+/// that thread costs more than a short pass, so a thread that has nothing else to do can run the first pass itself (<see cref="Lend"/>).
 /// </summary>
 internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : IThreadPoolWorkItem
 {
@@ -15,6 +16,13 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     [ThreadStatic]
     private static EventLoop? s_current;
 
+    [ThreadStatic]
+    private static bool s_isLent;
+
+    /// <summary>The loop that was woken on this thread while it was lent.</summary>
+    [ThreadStatic]
+    private static EventLoop? s_woken;
+
     private readonly ConcurrentQueue<IRunnable> _ready = new();
 
     // These two lists are accessed only from the loop.
@@ -24,6 +32,18 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
 
     /// <summary>The loop that runs on this thread; null if none does.</summary>
     public static EventLoop? Current => s_current;
+
+    /// <summary>Offers this thread to the next idle loop that it wakes. Call <see cref="EndLending"/> before the thread waits.</summary>
+    public static void Lend() => s_isLent = s_current is null;
+
+    /// <summary>Runs one pass of the loop that was woken, if any. The thread pool gets what is left.</summary>
+    /// <param name="hasTime">Whether this thread is still free. If not, the thread pool gets all the work.</param>
+    public static void EndLending(bool hasTime = true)
+    {
+        var loop = s_woken;
+        (s_isLent, s_woken) = (false, null);
+        loop?.Run(maxPasses: hasTime ? 1 : 0);
+    }
 
     public void Execute(IRunnable work)
     {
@@ -36,23 +56,28 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     /// </summary>
     public void AfterPass(Action action) => _afterPass.Add(action);
 
-    void IThreadPoolWorkItem.Execute()
+    void IThreadPoolWorkItem.Execute() => Run(long.MaxValue);
+
+    private void Run(long maxPasses)
     {
         s_current = this;
-        while (RunPass())
+        while (maxPasses-- > 0 && RunPass())
         {
         }
 
         s_current = null;
+        var hasActions = _afterPass.Count > 0;
 
         // Work queued while the flag was still set did not schedule the loop, so check the queue again after clearing the flag.
         Interlocked.Exchange(ref _isScheduled, 0);
-        if (!_ready.IsEmpty) Schedule();
+        if (!_ready.IsEmpty || hasActions) Schedule();
     }
 
     private void Schedule()
     {
-        if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) == 0) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) != 0) return;
+        if (s_isLent && s_woken is null) s_woken = this;
+        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
     /// <summary>Runs queued work up to the limits. Returns false if there was none.</summary>

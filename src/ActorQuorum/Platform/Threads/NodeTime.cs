@@ -50,7 +50,9 @@ internal sealed class NodeTime : TimeProvider
             var next = _period;
             while (WaitUntil(started, next))
             {
+                EventLoop.Lend();
                 _callback(_state);
+                EventLoop.EndLending();
 
                 // Tick at a fixed rate, but skip the ticks that a busy machine missed.
                 next += _period;

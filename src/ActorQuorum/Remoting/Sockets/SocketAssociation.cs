@@ -190,8 +190,7 @@ internal sealed class SocketAssociation : AssociationHandle
             var reader = await ReadHandlerSource.Task.WaitAsync(_transport.Options.HandshakeTimeout).ConfigureAwait(false);
             do
             {
-                var frames = _received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes);
-                while (frames.Length > 0) reader.Notify(new InboundPayload(FrameBuffer.Split(ref frames)));
+                Deliver(_received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes), reader);
                 await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
             }
             while (await _received.FillAsync().ConfigureAwait(false));
@@ -208,6 +207,19 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             Close(DisassociateInfo.Unknown);
             _received.Dispose();
+        }
+    }
+
+    private static void Deliver(ReadOnlyMemory<byte> frames, IHandleEventListener reader)
+    {
+        EventLoop.Lend();
+        try
+        {
+            while (frames.Length > 0) reader.Notify(new InboundPayload(FrameBuffer.Split(ref frames)));
+        }
+        finally
+        {
+            EventLoop.EndLending();
         }
     }
 

@@ -191,6 +191,14 @@ public sealed class NodeActorTests
     }
 
     [Fact]
+    public void A_follower_that_stops_says_that_the_write_was_applied()
+    {
+        var reply = ForwardWrite(index: 7, resultBytes: 0);
+        _node.Tell(new StopNode(() => { }, ShutdownReason.Stop));
+        reply.Message!.ShouldStartWith("the leader has applied the command");
+    }
+
+    [Fact]
     public void Each_request_times_out_at_its_own_deadline()
     {
         var (late, early) = (_node.Ask(3 * Tick).Reply, _node.Ask(Tick).Reply);
