@@ -50,7 +50,7 @@ public sealed class ElectionBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Elections, "Answer(request, CanVote && request.Term >= Term", "Answer(request, request.Term >= Term")),
         new("wiped follower's match index kept",
             new Edit("src/ActorQuorum.Core/Raft/Progress.cs",
-                "MatchIndex = 0; NextIndex = lastIndex + 1;",
+                "MatchIndex = SentCommitIndex = 0; NextIndex = lastIndex + 1;",
                 "NextIndex = lastIndex + 1;")),
         new("term not persisted",
             new Edit(Elections,

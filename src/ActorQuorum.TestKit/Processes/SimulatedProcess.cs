@@ -126,8 +126,11 @@ internal sealed class SimulatedProcess
     /// <summary>Terminates the process between two steps, like kill -9.</summary>
     public void Crash() => Lifetime.End();
 
-    /// <summary>Suspends the process. Messages and timers are deferred until it resumes, so no pause can be cut short.</summary>
+    /// <summary>Suspends the process. Messages and timers are deferred until it resumes. A longer pause stays in force.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = new(Math.Max(_pausedUntil.Ticks, (_simulation.Now + duration).Ticks));
+
+    /// <summary>Lets new work run again. Work that was already deferred still waits, like a timer that fires late.</summary>
+    public void EndPause() => _pausedUntil = _simulation.Now;
 
     /// <summary>Suspends one actor. The other actors keep running.</summary>
     public void Stall(ActorPath actor, TimeSpan duration) => _stall = (actor, _simulation.Now + duration);

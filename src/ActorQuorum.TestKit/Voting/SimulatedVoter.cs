@@ -122,7 +122,11 @@ internal sealed class SimulatedVoter
         Disk.Crash(mode);
     }
 
-    public void Pause(TimeSpan duration) => _process?.Pause(duration);
+    public void Pause(TimeSpan duration)
+    {
+        _process?.EndPause();
+        _process?.Pause(duration);
+    }
 
     public void Leave()
     {

@@ -51,6 +51,7 @@ internal sealed class VotingNemesis
         _cluster.Network.Heal();
         foreach (var voter in _cluster.Voters)
         {
+            voter.Pause(TimeSpan.Zero);
             voter.DiskLatency = DiskLatency.Fast;
             voter.MaxTurnDelay = TimeSpan.Zero;
         }
