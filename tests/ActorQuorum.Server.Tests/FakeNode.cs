@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;

@@ -3,7 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
-using ActorQuorum.Server.Gateway;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.Tests.ActorSystems;

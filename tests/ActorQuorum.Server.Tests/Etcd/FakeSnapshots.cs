@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Durability.Snapshots;

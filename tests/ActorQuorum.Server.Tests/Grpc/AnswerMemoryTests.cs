@@ -3,8 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
-using ActorQuorum.Server.Gateway;
-using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Requests;
 using Google.Protobuf;

@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Calls;
-using ActorQuorum.Server.Grpc;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;
