@@ -33,6 +33,6 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         (node as IWatchSource ?? node.Status.Origin as IWatchSource
-            ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches"))
+            ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches: return the Status of a real node"))
             .WatchAsync(keys, fromRevision, cancellationToken);
 }
