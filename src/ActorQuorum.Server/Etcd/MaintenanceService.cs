@@ -14,12 +14,6 @@ namespace ActorQuorum.Server.Etcd;
 /// <summary>etcd's Maintenance service.</summary>
 internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : Maintenance.MaintenanceBase
 {
-    /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
-    public const string ApiVersion = "3.5.13";
-
-    /// <summary>The etcd version that all members support. Its patch number is always zero.</summary>
-    public const string ClusterVersion = "3.5.0";
-
     private static readonly TimeSpan s_transferTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Lists, activates or deactivates alarms.</summary>
@@ -97,7 +91,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         var response = new StatusResponse
         {
             Header = node.Header(),
-            Version = ApiVersion,
+            Version = NodePages.ApiVersion,
             DbSize = status.StateSizeBytes,
             DbSizeInUse = status.StateSizeBytes,
             Leader = status.Leader.Value,

@@ -3,7 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
 using Microsoft.AspNetCore.Http;
 
@@ -12,6 +11,12 @@ namespace ActorQuorum.Server.Http;
 /// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
 internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAddress? admin)
 {
+    /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
+    public const string ApiVersion = "3.5.13";
+
+    /// <summary>The etcd version that all members support. Its patch number is always zero.</summary>
+    public const string ClusterVersion = "3.5.0";
+
     // As in etcd, a health check fails if its test read takes longer than this.
     private static readonly TimeSpan s_healthTimeout = TimeSpan.FromSeconds(1);
 
@@ -115,5 +120,5 @@ internal sealed class NodePages(IQuorumNode node, MetricReader metrics, AdminAdd
 
     private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
         StatusCodes.Status200OK,
-        $$"""{"etcdserver":"{{MaintenanceService.ApiVersion}}","etcdcluster":"{{MaintenanceService.ClusterVersion}}"}"""));
+        $$"""{"etcdserver":"{{ApiVersion}}","etcdcluster":"{{ClusterVersion}}"}"""));
 }

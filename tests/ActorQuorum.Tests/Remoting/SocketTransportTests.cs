@@ -54,9 +54,10 @@ public sealed class SocketTransportTests
         var two = systems.Create(TestPeerMessage.Settings, runtime, limits);
         using var gate = new Gate();
         var count = 0;
-        var all = new TaskCompletionSource();
+        var (blocked, all) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
         Start(two, "receiver", (_, _) =>
         {
+            blocked.TrySetResult();
             gate.Wait();
             if (++count == messages) all.SetResult();
         });
@@ -64,8 +65,9 @@ public sealed class SocketTransportTests
         var load = two.Settings.Setup.Get<InboundLoad>().Value;
         for (var i = 0; i < messages; i++) receiver.Tell(new TestPeerMessage(new byte[1000]));
 
-        // The receiver already holds the first message.
-        await Eventually.ShouldBeAsync(() => load.Messages >= PeerQueue - 1, "the limit is reached");
+        // The receiver already holds the first message. A loop can block the socket's own thread, and reading then stops even earlier.
+        await blocked.Task.InTime();
+        if (runtime == NodeRuntime.Threads) await Eventually.ShouldBeAsync(() => load.Messages >= PeerQueue - 1, "the limit is reached");
 
         // A single socket read can overshoot the limit.
         var maxMessages = PeerQueue + (64 << 10) / 1000;

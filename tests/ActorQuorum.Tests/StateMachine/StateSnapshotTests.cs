@@ -84,10 +84,7 @@ public sealed class StateSnapshotTests
         CountStored(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
         capture.Dispose();
         capture.Dispose();
-        for (var i = 0; i < 1_000; i++)
-        {
-            _ = store.View;
-        }
+        store.FreeMemory();
 
         CountStored(store).Versions.ShouldBe(901, "the latest version of each key, and one from before the last change");
     }
