@@ -10,7 +10,7 @@ namespace ActorQuorum.Duties;
 /// <summary>Asks the StorageActor to report when it has applied each index.</summary>
 internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)> Waits);
 
-/// <summary>What the duties of a node see, and how they act.</summary>
+/// <summary>Gives the duties the node's state and time, and sends their commands.</summary>
 /// <param name="node">The node.</param>
 /// <param name="now">Returns the monotonic time.</param>
 /// <param name="tell">Sends a message to the actor that handles its type.</param>

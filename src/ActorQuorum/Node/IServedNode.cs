@@ -9,7 +9,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node;
 
-/// <summary>What the server needs from a node, beyond the public API.</summary>
+/// <summary>The features of a node that the server needs beyond the public API.</summary>
 internal interface IServedNode : IWatchSource
 {
     /// <summary>The users and roles as of the node's last applied entry.</summary>

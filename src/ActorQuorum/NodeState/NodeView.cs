@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.NodeState;
 
-/// <summary>What a node's actors publish. Each value has one writer, and any thread can read it.</summary>
+/// <summary>The values that a node's actors publish. Each value has one writer, and any thread can read it.</summary>
 internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first)
 {
     private volatile IReadOnlyList<MemberInfo>? _members;

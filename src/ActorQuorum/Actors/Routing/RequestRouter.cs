@@ -88,7 +88,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
             if (request.IsQuery && request.ForwardedTo != _leader)
                 pending.Defer(request);
 
-        // What the leader's own core has refused during a transfer waits for the next tick. Retrying now would be a busy loop.
+        // Requests that the leader's core refused during a transfer wait for the next tick. Retrying now would be a busy loop.
         if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
     }
 
