@@ -18,7 +18,8 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        if (recovered.State.Proven) _awaitingAcceptance.Remove(node.Number);
+        // An old copy is not a new directory, even if it was copied before the cluster was founded.
+        if (recovered.State.Proven || node.IsOnOldCopy) _awaitingAcceptance.Remove(node.Number);
     }
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
