@@ -9,7 +9,9 @@ public enum QuorumError
     /// <summary>A query timed out and is safe to retry. A command fails with <see cref="OutcomeUnknown"/> instead.</summary>
     TimedOut,
 
-    /// <summary>The command was sent, but no answer arrived. It may have taken effect, or may still do so later.</summary>
+    /// <summary>
+    /// The command was sent, and retried, but no answer arrived before the deadline. It may have taken effect, or may still do so later.
+    /// </summary>
     OutcomeUnknown,
 
     /// <summary>Too many requests are pending on this node. The request had no effect. Retry later.</summary>

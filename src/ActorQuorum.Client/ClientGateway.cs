@@ -28,6 +28,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     // Every response has its header in field 1, and this message has no other fields.
     private static readonly MessageParser<LeaseRevokeResponse> s_headerParser = LeaseRevokeResponse.Parser.WithDiscardUnknownFields(true);
 
+    private readonly RetriedWrites _writes = new(endpoints);
     private long _term;
 
     public long Term => Volatile.Read(ref _term);
@@ -35,6 +36,8 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
+        var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
+        if (kind == CommandKind.Process) return WriteAsync(EtcdMethods.Process, answer => new(0, null, 0, answer.Result.Memory));
         var method = kind switch
         {
             CommandKind.Put => s_put,
@@ -44,7 +47,14 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        return SendAsync(method, request, isWrite: true, cancellationToken);
+        return WriteAsync(method, ReadAnswer);
+
+        Task<CommandResult> WriteAsync<T>(Method<ByteString, T> write, Func<T, CommandResult> read)
+            where T : class =>
+            ReadAsync(
+                _writes.CallAsync(
+                    (node, options) => node.Calls.AsyncUnaryCall(write, null, options, message), key, timeout, cancellationToken),
+                read, isWrite: true);
     }
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
@@ -53,11 +63,11 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         return kind switch
         {
             CommandKind.Range when consistency == Consistency.Serializable =>
-                SendAsync(s_range, (byte[])[.. request.Span, .. s_serializable], isWrite: false, cancellationToken),
-            CommandKind.Range => SendAsync(s_range, request, isWrite: false, cancellationToken),
+                SendAsync(s_range, (byte[])[.. request.Span, .. s_serializable], cancellationToken),
+            CommandKind.Range => SendAsync(s_range, request, cancellationToken),
             CommandKind.LeaseKeepAlive => KeepAliveAsync(request, cancellationToken),
             CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(request, cancellationToken),
-            CommandKind.Leases => SendAsync(s_leases, request, isWrite: false, cancellationToken),
+            CommandKind.Leases => SendAsync(s_leases, request, cancellationToken),
             _ => throw new NotSupportedException($"a client cannot send a query of the kind {kind}; use a node in this process"),
         };
     }
@@ -120,10 +130,10 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     }
 
     private Task<CommandResult> SendAsync(
-        Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, bool isWrite, CancellationToken cancellationToken) =>
+        Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, CancellationToken cancellationToken) =>
         CallAsync(
             (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
-            ReadAnswer, isWrite, cancellationToken);
+            ReadAnswer, cancellationToken);
 
     private Task<CommandResult> KeepAliveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
@@ -133,23 +143,24 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
             renewed => renewed.TTL > 0
                 ? new(0, null, renewed.Header.Revision, renewed.ToByteArray())
                 : NoSuchLease(renewed.Header.Revision),
-            isWrite: false,
             cancellationToken);
     }
 
     private async Task<CommandResult> TimeToLiveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
-        var answer = await SendAsync(s_timeToLive, request, isWrite: false, cancellationToken).ConfigureAwait(false);
+        var answer = await SendAsync(s_timeToLive, request, cancellationToken).ConfigureAwait(false);
         return LeaseTimeToLiveResponse.Parser.ParseFrom(answer.Payload.Span).TTL < 0 ? NoSuchLease(answer.Revision) : answer;
     }
 
-    private async Task<CommandResult> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, bool isWrite,
-        CancellationToken cancellationToken)
+    private Task<CommandResult> CallAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, CancellationToken cancellationToken) =>
+        ReadAsync(endpoints.CallAsync(start, isWrite: false, timeout, cancellationToken), read, isWrite: false);
+
+    private static async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, bool isWrite)
     {
         try
         {
-            return read(await endpoints.CallAsync(start, isWrite, timeout, cancellationToken).ConfigureAwait(false));
+            return read(await call.ConfigureAwait(false));
         }
         catch (ObjectDisposedException e)
         {
@@ -169,7 +180,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         { Message: "etcdserver: too many requests" } => QuorumError.Overloaded,
         { Message: "etcdserver: mvcc: database space exceeded" } => QuorumError.NoSpace,
         { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
-        { Message: "actorquorum: the request needs a higher feature level; upgrade all members" } => QuorumError.UpgradeNeeded,
+        { Message: RetriedWrites.NeedsUpgrade } => QuorumError.UpgradeNeeded,
         { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };

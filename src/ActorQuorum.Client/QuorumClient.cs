@@ -4,8 +4,8 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client;
 
 /// <summary>
-/// A cluster client for programs that do not host a node. It fails over between nodes automatically. A write is retried only if the
-/// previous attempt is known to have had no effect.
+/// A cluster client for programs that do not host a node. It fails over between nodes automatically. A write is retried until its
+/// deadline, and takes effect only once.
 /// </summary>
 public sealed class QuorumClient : IDisposable
 {
@@ -41,6 +41,11 @@ public sealed class QuorumClient : IDisposable
 
     /// <summary>The leases of the cluster.</summary>
     public QuorumLeases Leases { get; }
+
+    /// <inheritdoc cref="QuorumStore.EnqueueAsync"/>
+    /// <remarks>While authentication is enabled, only root may call a processor.</remarks>
+    public Task<Bytes> EnqueueAsync(string name, Bytes payload = default, CancellationToken cancellationToken = default) =>
+        Store.EnqueueAsync(name, payload, cancellationToken);
 
     /// <summary>Closes the connections. Requests in progress fail.</summary>
     public void Dispose() => _endpoints.Dispose();

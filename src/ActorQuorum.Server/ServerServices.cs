@@ -64,6 +64,7 @@ internal sealed class ServerServices : IDisposable
             Add(new ElectionService(node, memory, Clients, CreateCall), Election.BindService);
         }
 
+        Add(new WriteService(node, access, memory), Etcd.Wire.Writes.BindService);
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
         Add(new OverviewService(node, access, time), Dashboard.Wire.Overview.BindService);
         Add(new SoloService(node), Solo.Wire.Solo.BindService);

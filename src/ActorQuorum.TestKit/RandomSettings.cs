@@ -10,6 +10,7 @@ internal static class RandomSettings
     private const int SegmentDoublings = 8;
     private const long TinySegmentBytes = 1 << 10;
     private const int SeedsPerTinySegments = 4;
+    private const int ShortSessionSeconds = 4;
     private const int MaxSmallBytes = 500;
     private const int MaxSmallWindow = 8;
     private const long MinCatchUpRateBytes = 8 << 10;
@@ -29,6 +30,7 @@ internal static class RandomSettings
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
     /// message would hold the whole log of such a short run. Segments are small enough that most runs need several. Some are so
     /// small that a truncation often reaches into an earlier segment. The catch-up rate is low enough to throttle followers.
+    /// In half of the seeds, write sessions expire within the run.
     /// </summary>
     public static Func<NodeOptions, NodeOptions> ChooseLimits(ulong seed)
     {
@@ -36,9 +38,11 @@ internal static class RandomSettings
         var segmentSizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings);
         if (new SplitMix64(seed ^ 0x7157_5E65).Below(SeedsPerTinySegments) == 0) segmentSizeBytes = TinySegmentBytes;
         var rateBytes = MinCatchUpRateBytes << (int)new SplitMix64(seed ^ 0xCA7C_0ADB).Below(CatchUpRateDoublings);
+        var sessionTime = TimeSpan.FromSeconds(new SplitMix64(seed ^ 0x5E55_1075).Below(2) == 0 ? ShortSessionSeconds : 600);
         NodeOptions WithSegments(NodeOptions node) => node with
         {
-            Log = node.Log with { SegmentSizeBytes = segmentSizeBytes }, Limits = node.Limits with { CatchUpRateBytes = rateBytes },
+            Log = node.Log with { SegmentSizeBytes = segmentSizeBytes },
+            Limits = node.Limits with { CatchUpRateBytes = rateBytes, WriteSessionTime = sessionTime },
         };
         if (random.Below(2) == 0) return WithSegments;
         var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);

@@ -145,7 +145,7 @@ public sealed class SimulationRun
     private void StartWatchers()
     {
         var random = new SplitMix64(_options.Seed ^ 0x3A7C_4E55);
-        var committed = new CommittedChanges(Cluster.Invariants.Committed);
+        var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
         for (var number = 0; number < Watchers; number++)
         {
             _watchers.Add(new(Cluster, random, committed));

@@ -48,6 +48,9 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: the remaining time of leases, for later leaders.</summary>
     LeaseTimes = 14,
 
+    /// <summary>A command proposed by the leader: which write sessions and idempotency keys have expired.</summary>
+    ForgetWrites = 15,
+
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
     LeaseKeepAlive = 20,
 
@@ -110,10 +113,11 @@ internal static class Command
     public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
         TryDecode(command, out kind, out request, out _);
 
-    /// <summary>Splits a command into its parts. Returns false if the prefix is malformed or has an unknown format.</summary>
+    /// <summary>Splits a command into its parts, and skips its envelope. Returns false if the prefix is malformed or unknown.</summary>
     public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
     {
         (kind, request, caller) = (default, default, default);
+        if (command.Span is [> ProcessFormat, ..]) WriteEnvelope.Open(command, out command);
         if (command.Length < PrefixBytes) return false;
         kind = (CommandKind)command.Span[1];
         request = command[PrefixBytes..];

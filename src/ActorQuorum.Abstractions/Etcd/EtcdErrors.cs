@@ -7,4 +7,12 @@ internal static class EtcdErrors
     public const string NoUser = "etcdserver: user name is empty";
     public const string OldCredentials = "etcdserver: revision of auth store is old";
     public const string BadToken = "etcdserver: invalid auth token";
+
+    /// <summary>The start of each message that reports a successful write without its answer.</summary>
+    public const string TookEffect = "actorquorum: the request took effect";
+
+    public const string SessionExpired =
+        "actorquorum: the write session has expired, so an earlier attempt may or may not have taken effect";
+
+    public const string TooManyKeys = "actorquorum: the cluster holds too many idempotency keys; retry when older ones have expired";
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text.Unicode;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
@@ -26,10 +28,31 @@ public sealed class QuorumStore
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
 
+    private byte[]? IdempotencyKey { get; init; }
+
     internal QuorumLeases Leases => new(_gateway) { Caller = Caller };
 
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _gateway.Term;
+
+    /// <summary>Returns a store for one write that takes effect only once, even if the program restarts and repeats it.</summary>
+    /// <remarks>
+    /// For at least an hour after the write has succeeded, repeating it with the same key changes nothing, and returns the first result.
+    /// A different write with that key is refused. Each user has their own keys. Reads ignore the key.
+    /// </remarks>
+    /// <param name="key">Any text of 1 to 256 bytes in UTF-8 that names the write, such as the id of an order.</param>
+    /// <returns>The same store, with the key.</returns>
+    /// <exception cref="ArgumentException">The key is empty, too long, or not valid Unicode.</exception>
+    public QuorumStore WithIdempotencyKey(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var bytes = new byte[WriteEnvelope.MaxKeyBytes];
+        return Utf8.FromUtf16(key, bytes, out _, out var length, replaceInvalidSequences: false) == OperationStatus.Done && length > 0
+            ? new(_gateway) { Caller = Caller, IdempotencyKey = bytes[..length] }
+            : throw new ArgumentException(
+                $"An idempotency key must be valid Unicode of 1 to {WriteEnvelope.MaxKeyBytes} bytes in UTF-8. Hash a longer one.",
+                nameof(key));
+    }
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">The key.</param>
@@ -142,6 +165,30 @@ public sealed class QuorumStore
         return new(response.Succeeded, revision);
     }
 
+    /// <summary>Sends a command to a processor.</summary>
+    /// <param name="name">The name of the processor.</param>
+    /// <param name="payload">The payload for the handler.</param>
+    /// <param name="cancellationToken">Cancels only the wait. The command may still take effect.</param>
+    /// <returns>The handler's result, after the command was committed and applied.</returns>
+    /// <exception cref="QuorumException">
+    /// The request failed. The command had no effect if a reachable member lacks the processor
+    /// (<see cref="QuorumError.UnknownProcessor"/>) or the handler failed (<see cref="QuorumError.ProcessorFailed"/>).
+    /// In other cases, <see cref="QuorumException.Error"/> indicates whether the command may have taken effect.
+    /// </exception>
+    public async Task<Bytes> EnqueueAsync(string name, Bytes payload = default, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (ProcessorNames.Validate(name) is { } why) throw new ArgumentException(why, nameof(name));
+        var request = new ProcessRequest { Name = name, Payload = payload.ToByteString() };
+        var result = await ProposeAsync(CommandKind.Process, request, cancellationToken).AnyContext();
+        return result.Code switch
+        {
+            ProcessorNames.UnknownCode => throw new QuorumException(QuorumError.UnknownProcessor, result.Error!),
+            ProcessorNames.FailedCode => throw new QuorumException(QuorumError.ProcessorFailed, result.Error!),
+            _ => EnsureSuccess(result).Payload,
+        };
+    }
+
     internal async Task<(TxnResponse Response, long Revision)> CommitAsync(TxnRequest request, CancellationToken cancellationToken)
     {
         var result = await WriteAsync(CommandKind.Txn, request, cancellationToken).AnyContext();
@@ -182,9 +229,16 @@ public sealed class QuorumStore
     private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
 
     /// <exception cref="QuorumException">The store refused the request.</exception>
-    internal static CommandResult EnsureSuccess(CommandResult result) => result.IsSuccess
-        ? result
-        : throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason");
+    internal static CommandResult EnsureSuccess(CommandResult result) => result switch
+    {
+        { IsSuccess: true } => result,
+        { Error: EtcdErrors.TooManyKeys } => throw new QuorumException(QuorumError.Overloaded, result.Error),
+
+        // Not Refused, which would say that nothing was changed.
+        { Error: { } text } when text.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) =>
+            throw new QuorumException(QuorumError.OutcomeUnknown, text),
+        _ => throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason"),
+    };
 
     private async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
@@ -195,5 +249,11 @@ public sealed class QuorumStore
     }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        EnsureSuccess(await _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken).AnyContext());
+        EnsureSuccess(await ProposeAsync(kind, request, cancellationToken).AnyContext());
+
+    private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken)
+    {
+        var command = Command.Encode(kind, request, Caller);
+        return _gateway.ProposeAsync(IdempotencyKey is { } key ? WriteEnvelope.AddKey(command.Span, key) : command, cancellationToken);
+    }
 }

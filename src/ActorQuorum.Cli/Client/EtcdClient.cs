@@ -10,8 +10,7 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Client;
 
 /// <summary>
-/// An etcd v3 client that tries the endpoints in order. It retries a write only if the previous attempt is known to have had no
-/// effect.
+/// An etcd v3 client that tries the endpoints in order.
 /// </summary>
 /// <param name="addresses">The endpoints in the order in which they are tried.</param>
 /// <param name="timeout">The total time allowed for all calls, measured from construction.</param>
@@ -30,6 +29,8 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
 
     public IReadOnlyList<Endpoint> Endpoints => _group.Endpoints;
+
+    private RetriedWrites Writes => field ??= new(_group);
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
@@ -72,16 +73,16 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     }
 
     public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request) =>
-        CallAsync((node, options) => node.Cluster.MemberAddAsync(request, options), isWrite: true);
+        ChangeMembersAsync((node, options) => node.Cluster.MemberAddAsync(request, options));
 
     public Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request) =>
-        CallAsync((node, options) => node.Cluster.MemberRemoveAsync(request, options), isWrite: true);
+        ChangeMembersAsync((node, options) => node.Cluster.MemberRemoveAsync(request, options));
 
     public Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request) =>
-        CallAsync((node, options) => node.Cluster.MemberUpdateAsync(request, options), isWrite: true);
+        ChangeMembersAsync((node, options) => node.Cluster.MemberUpdateAsync(request, options));
 
     public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request) =>
-        CallAsync((node, options) => node.Cluster.MemberPromoteAsync(request, options), isWrite: true);
+        ChangeMembersAsync((node, options) => node.Cluster.MemberPromoteAsync(request, options));
 
     public Task<MemberListResponse> MembersAsync(Endpoint endpoint) =>
         endpoint.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), Remaining);
@@ -105,15 +106,20 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>
-    /// Tries the endpoints in order until one responds. A write is retried only if it is known to have had no effect.
-    /// </summary>
+    /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
-    public async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite)
+    public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
+        TranslateAsync(isWrite ? Writes.CallAsync(start, key: default, Remaining) : _group.CallAsync(start, isWrite, Remaining));
+
+    /// <summary>Sessions do not cover membership changes, so one is retried only if it is known to have had no effect.</summary>
+    private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
+        TranslateAsync(_group.CallAsync(start, isWrite: true, Remaining));
+
+    private static async Task<T> TranslateAsync<T>(Task<T> call)
     {
         try
         {
-            return await _group.CallAsync(start, isWrite, Remaining);
+            return await call;
         }
         catch (CallFailedException e)
         {

@@ -5,10 +5,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The methods of etcd's API that the client calls.</summary>
+/// <summary>The methods that the client calls. All but two belong to etcd's API.</summary>
 internal static class EtcdMethods
 {
     private const string Package = "etcdserverpb.";
+    private const string WritesService = "actorquorum.v1.Writes";
 
     private static readonly Marshaller<ByteString> s_encoded = Marshallers.Create(
         static (bytes, context) =>
@@ -30,6 +31,13 @@ internal static class EtcdMethods
 
     public static Method<WatchRequest, WatchResponse> Watch { get; } =
         Create(MethodType.DuplexStreaming, "Watch", nameof(Watch), WatchRequest.Parser, WatchResponse.Parser);
+
+    public static Method<OpenSessionRequest, OpenSessionResponse> OpenSession { get; } = new(
+        MethodType.Unary, WritesService, nameof(OpenSession),
+        CreateMarshaller(OpenSessionRequest.Parser), CreateMarshaller(OpenSessionResponse.Parser));
+
+    public static Method<ByteString, ProcessResponse> Process { get; } =
+        new(MethodType.Unary, WritesService, nameof(Process), s_encoded, CreateMarshaller(ProcessResponse.Parser));
 
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>

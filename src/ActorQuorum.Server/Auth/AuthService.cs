@@ -176,7 +176,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<ResponseHeader> ChangeAsync(AuthChange change, ServerCallContext context)
     {
-        var command = Command.Encode(CommandKind.Auth, change, access.GetCaller(context));
+        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Auth, change, access.GetCaller(context)), context);
         return node.HeaderAt((await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Revision);
     }
 

@@ -31,6 +31,7 @@ internal sealed class CallAccess(
         ["/etcdserverpb.Lease"] = Rule.Data,
         ["/v3lockpb.Lock"] = Rule.Data,
         ["/v3electionpb.Election"] = Rule.Data,
+        ["/actorquorum.v1.Writes"] = Rule.Data,
         ["/etcdserverpb.Auth"] = Rule.UserChange,
         ["/etcdserverpb.Cluster"] = Rule.MemberChange,
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
@@ -99,6 +100,8 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The call is refused.</exception>
     public void Check(object? request, ServerCallContext context)
     {
+        // It reveals only a log index, and clients need it at both addresses.
+        if (request is OpenSessionRequest) return;
         var rule = GetRule(request, context.Method);
         if (admin is not null) CheckAddress(rule, admin.IsUsedBy(context.GetHttpContext().Connection));
         if (rule is Rule.Data or Rule.CheckedByService or Rule.MemberChange) return;

@@ -77,6 +77,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             throw ErrorTable.TooLarge.ToException();
         }
 
+        command = WriteMetadata.Wrap(command, context);
+
         // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
         var batched = context is GatewayCallContext ? null : _batched;
         var result = await (batched?.ProposeInBatchAsync(command, context.CancellationToken)

@@ -23,7 +23,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var id = request.ID == 0 ? QuorumLeases.NewLeaseId() : request.ID;
-        var result = await node.ProposeAsync(LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)), context.CancellationToken);
+        var command = WriteMetadata.Wrap(LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)), context);
+        var result = await node.ProposeAsync(command, context.CancellationToken);
         var answer = LeaseGrantResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
         return answer;
@@ -31,7 +32,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
-        var result = await node.ProposeAsync(LeaseRequests.Revoke(request.ID, access.GetCaller(context)), context.CancellationToken);
+        var command = WriteMetadata.Wrap(LeaseRequests.Revoke(request.ID, access.GetCaller(context)), context);
+        var result = await node.ProposeAsync(command, context.CancellationToken);
         return new() { Header = node.HeaderAt(result.OrThrow().Revision) };
     }
 

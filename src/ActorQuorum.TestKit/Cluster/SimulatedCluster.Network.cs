@@ -41,7 +41,8 @@ public sealed partial class SimulatedCluster
     public void Drop(Func<MessageInTransit, bool>? rule) => Network.Drop = rule;
 
     /// <summary>
-    /// Duplicates the Raft messages that match a rule. Forwarded requests are never duplicated, because TCP delivers them at most once.
+    /// Duplicates the Raft messages and forwarded writes that match a rule. The copy of a write arrives up to ten seconds later, and only
+    /// if the write is committed by then.
     /// </summary>
     /// <param name="rule">The rule; null for none.</param>
     public void Duplicate(Func<MessageInTransit, bool>? rule) => Network.Duplicate = rule;

@@ -52,6 +52,7 @@ public sealed partial class SimulatedCluster
         Network = new(_simulation, _invariants.Coverage)
         {
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
+            IsCommitted = _invariants.Writes.IsCommitted,
         };
         _decisions = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));

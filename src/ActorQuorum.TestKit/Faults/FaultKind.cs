@@ -18,7 +18,7 @@ public enum FaultKind
     /// <summary>Some messages are lost.</summary>
     Loss,
 
-    /// <summary>Some Raft messages arrive a second time, up to a second later.</summary>
+    /// <summary>Some Raft messages arrive again, up to a second later, and some forwarded writes up to ten seconds later.</summary>
     Duplication,
 
     /// <summary>Messages are delayed by up to one second.</summary>

@@ -84,6 +84,9 @@ public record CoverageCounts
     /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
     internal long UpgradesNeeded { get; set; }
 
+    /// <summary>The number of committed entries that repeat an earlier write.</summary>
+    internal long RepeatedWrites { get; set; }
+
     /// <summary>The number of restarts from an older copy of a data directory.</summary>
     internal long OldCopies { get; set; }
 
@@ -163,6 +166,7 @@ public record CoverageCounts
         Installations += other.Installations;
         TooOld += other.TooOld;
         UpgradesNeeded += other.UpgradesNeeded;
+        RepeatedWrites += other.RepeatedWrites;
         OldCopies += other.OldCopies;
         HungDisks += other.HungDisks;
         Restores += other.Restores;

@@ -43,4 +43,10 @@ public sealed record LimitOptions
 
     /// <summary>The maximum number of queued messages per member, in each direction (<c>limits.peer-queue</c>).</summary>
     public int PeerQueue { get; init; } = 4096;
+
+    /// <summary>How long an idle write session is kept. Only the simulator shortens it.</summary>
+    internal TimeSpan WriteSessionTime { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long an idempotency key is kept. Only the simulator shortens it.</summary>
+    internal TimeSpan IdempotencyKeyTime { get; init; } = TimeSpan.FromHours(1);
 }

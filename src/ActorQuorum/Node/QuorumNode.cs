@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;
@@ -120,9 +121,10 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     private Admission.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         ProcessorRun.ThrowIfInHandler();
-        if (payload.Length > _options.Limits.RequestSizeBytes)
+        WriteEnvelope.Open(payload, out var request);
+        if (request.Length > _options.Limits.RequestSizeBytes)
             throw Refused(
-                QuorumError.TooLarge, $"a request of {payload.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
+                QuorumError.TooLarge, $"a request of {request.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
         cancellationToken.ThrowIfCancellationRequested();
         return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
     }

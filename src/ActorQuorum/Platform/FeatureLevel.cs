@@ -14,6 +14,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which leaders record the remaining time of leases.</summary>
     public const int LeaseTimes = 3;
 
+    /// <summary>The first level with write sessions and idempotency keys.</summary>
+    public const int WriteSessions = 3;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 3;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
+using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Requests;
@@ -53,6 +54,49 @@ internal sealed class PendingRequests(NodeSetup node)
         _waiting[request.Id] = request;
     }
 
+    /// <summary>
+    /// Gives up on an attempt that may never be answered. A query or a numbered command is sent again. Any other request fails.
+    /// </summary>
+    public void Abandon(Request request, string reason)
+    {
+        request.MayBeApplied = !request.IsQuery;
+        if (request.CanRepeat) Defer(request);
+        else Fail(request, QuorumError.OutcomeUnknown, reason);
+    }
+
+    /// <summary>Handles an attempt that had no effect. If an earlier one may have had, the request goes on until its deadline.</summary>
+    public void Refuse(Request request, QuorumError error, string reason)
+    {
+        if (request.MayBeApplied) Defer(request, new(error, reason, CanWait: true));
+        else Fail(request, error, reason);
+    }
+
+    /// <summary>Retries a request that had no effect. A local one waits for the next leader, and a forwarded one goes back.</summary>
+    public void Requeue(Request request)
+    {
+        if (request.IsForwarded) Fail(request, QuorumError.NoLeader, "this member is no longer the leader");
+        else Defer(request);
+    }
+
+    /// <summary>
+    /// Returns true if a result says that the command's number is too old, and is not meant for the caller. A node that was far behind
+    /// gives such numbers. It has caught up by now, so it numbers the command again, unless an earlier attempt may have been applied.
+    /// </summary>
+    public bool HandleExpiry(Request request, CommandResult result)
+    {
+        if (result.Error != EtcdErrors.SessionExpired) return false;
+        if (request.MayBeApplied)
+        {
+            Fail(request, QuorumError.OutcomeUnknown, "the write session expired before the retry; read the data before you retry again");
+            return true;
+        }
+
+        if (request.IsForwarded || request.Numbered.Equals(request.Payload)) return false;
+        (request.Numbered, request.Result) = (default, null);
+        Defer(request);
+        return true;
+    }
+
     /// <summary>Removes and returns the deferred requests, oldest first.</summary>
     public ImmutableArray<Request> TakeWaiting()
     {
@@ -83,6 +127,8 @@ internal sealed class PendingRequests(NodeSetup node)
     public void Fail(Request request, QuorumError error, string message)
     {
         if (!Remove(request)) return;
+        if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
+            (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
         node.Tally.RecordFailure(error);
         request.ReplyTo.Fail(error, message);
     }
@@ -104,7 +150,9 @@ internal sealed class PendingRequests(NodeSetup node)
         }
     }
 
-    public ImmutableArray<Request> GetForwarded() => [.. _byId.Values.Where(request => request.Stage == RequestStage.Forwarded)];
+    /// <summary>Returns the requests that a leader has, or had, in its hands. That leader can be this node.</summary>
+    public ImmutableArray<Request> GetSent() =>
+        [.. _byId.Values.Where(request => request.Stage is RequestStage.Forwarded or RequestStage.InCore)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
 

@@ -16,7 +16,7 @@ internal interface IReplyTo
 
 internal enum RequestStage
 {
-    /// <summary>Waiting for a leader, or for information that the leader needs. The request has had no effect so far.</summary>
+    /// <summary>Waiting for a leader, or for information that the leader needs. No attempt is under way.</summary>
     Waiting,
 
     /// <summary>Handed to this node's core. A command keeps this stage until it is applied.</summary>
@@ -49,6 +49,17 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
+    /// <summary>The command with its number in a write session, which makes it safe to send again. Empty if it has no number.</summary>
+    public ReadOnlyMemory<byte> Numbered { get; set; }
+
+    public bool CanRepeat => IsQuery || !Numbered.IsEmpty;
+
+    /// <summary>What is sent to the leader, or appended to the log.</summary>
+    public ReadOnlyMemory<byte> Outgoing => Numbered.IsEmpty ? Payload : Numbered;
+
+    /// <summary>Whether an attempt was abandoned without an answer. If so, no later error proves that the command had no effect.</summary>
+    public bool MayBeApplied { get; set; }
+
     public TimeSpan Timeout { get; } = timeout;
 
     public IReplyTo ReplyTo { get; } = replyTo;
@@ -68,6 +79,6 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The leader's result of a forwarded command, while <see cref="Stage"/> is <see cref="RequestStage.InStorage"/>.</summary>
     public CommandResult? Result { get; set; }
 
-    /// <summary>The leader it was sent to, while <see cref="Stage"/> is <see cref="RequestStage.Forwarded"/>.</summary>
-    public MemberId ForwardedTo { get; set; }
+    /// <summary>The leader that got the latest attempt.</summary>
+    public MemberId SentTo { get; set; }
 }

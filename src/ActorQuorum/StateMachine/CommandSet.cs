@@ -29,11 +29,13 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.ClusterAlarm] = 1,
         [CommandKind.SkipRevisions] = 2,
         [CommandKind.LeaseTimes] = FeatureLevel.LeaseTimes,
+        [CommandKind.ForgetWrites] = FeatureLevel.WriteSessions,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>
-    public int GetLevel(ReadOnlyMemory<byte> command) =>
-        Command.TryDecode(command, out var kind, out var request) ? GetLevel(kind, request) : FeatureLevel.Unknown;
+    public int GetLevel(ReadOnlyMemory<byte> command) => !Command.TryDecode(command, out var kind, out var request)
+        ? FeatureLevel.Unknown
+        : Math.Max(GetLevel(kind, request), WriteEnvelope.Open(command, out _).IsEmpty ? 0 : FeatureLevel.WriteSessions);
 
     /// <inheritdoc cref="GetLevel(ReadOnlyMemory{byte})"/>
     public int GetLevel(CommandKind kind, ReadOnlyMemory<byte> request) =>

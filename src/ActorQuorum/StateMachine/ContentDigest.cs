@@ -7,8 +7,8 @@ namespace ActorQuorum.StateMachine;
 
 /// <summary>
 /// Hashes the readable content of a store: the revision, the compacted revision, the gaps, the keys with their readable versions, and
-/// the leases, users, roles, alarms and feature level. Compacted versions are ignored even if they are still in memory. The digest of a
-/// view is valid only if it is computed before the next compaction.
+/// the leases, users, roles, alarms, past writes and feature level. Compacted versions are ignored even if they are still in memory. The
+/// digest of a view is valid only if it is computed before the next compaction.
 /// </summary>
 internal static class ContentDigest
 {
@@ -47,6 +47,13 @@ internal static class ContentDigest
 
         hash.AppendData(view.Auth.Encode());
         hash.AppendData(view.Alarms.Encode());
+        if (view.Writes != default)
+        {
+            Add(hash, (long)view.Writes.Checksum);
+            Add(hash, (long)view.Writes.Seal);
+            Add(hash, view.Writes.SealIndex);
+        }
+
         return Convert.ToHexStringLower(hash.GetHashAndReset());
     }
 

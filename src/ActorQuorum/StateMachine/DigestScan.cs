@@ -5,9 +5,9 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Incrementally hashes the users, the roles, and the keys with their readable versions up to <paramref name="revision"/>. Members with
-/// the same compacted revision and auth version get the same hash, even if <paramref name="view"/> is at a later revision.
-/// The steps can run on any thread.
+/// Incrementally hashes the users, the roles, the seal of the past writes, and the keys with their readable versions up to
+/// <paramref name="revision"/>. Members with the same compacted revision, auth version and seal index get the same hash, even if
+/// <paramref name="view"/> is at a later revision. The steps can run on any thread.
 /// </summary>
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
@@ -32,7 +32,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
     public ulong? Finish()
     {
         _hash.AppendData(view.Auth.Encode());
-        var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset());
+        var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
         return view.WasCompactedSince ? null : hash;
     }
 

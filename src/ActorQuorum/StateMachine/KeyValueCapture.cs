@@ -10,8 +10,9 @@ namespace ActorQuorum.StateMachine;
 /// versions, newest first. Compacted versions are omitted, even if they are still in memory.
 /// </summary>
 /// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
+/// <param name="writes">The steps that write the write sessions and idempotency keys, or null if there have never been any.</param>
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
-internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IStateCapture
+internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Action onDisposed) : IStateCapture
 {
     /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
     public const byte FormatWithoutLevel = 2;
@@ -25,10 +26,14 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
     /// <summary>The first byte of the state from level 3 on. It has the list of gaps, even if empty, and the leases' times.</summary>
     public const byte FormatWithLeaseTimes = 5;
 
+    /// <summary>The first byte of a state that ends with write sessions and idempotency keys.</summary>
+    public const byte FormatWithWrites = 6;
+
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
     private Action? _onDisposed = onDisposed;
     private KeyVersion? _next;
+    private IEnumerator<Action<ISnapshotSink>>? _writes;
     private bool _isHeaderWritten;
     private bool _areKeysWritten;
 
@@ -63,12 +68,17 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
                 sink.WriteNumber(_leases.Current.TtlSeconds);
                 if (HasLeaseTimes) sink.WriteNumber(_leases.Current.RemainingMilliseconds);
             }
-            else
+            else if (_writes is null)
             {
                 sink.WriteId(0);
                 view.Auth.WriteTo(sink);
                 view.Alarms.WriteTo(sink);
-                return false;
+                if ((_writes = writes?.GetEnumerator()) is null) return false;
+            }
+            else
+            {
+                if (!_writes.MoveNext()) return false;
+                _writes.Current(sink);
             }
         }
 
@@ -80,6 +90,7 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
         Interlocked.Exchange(ref _onDisposed, null)?.Invoke();
         _keys.Dispose();
         _leases.Dispose();
+        _writes?.Dispose();
     }
 
     private void WriteHeader(ISnapshotSink sink)
@@ -87,7 +98,8 @@ internal sealed class KeyValueCapture(KeyValueView view, Action onDisposed) : IS
         _isHeaderWritten = true;
         var hasLevel = view.Level > FeatureLevel.Initial;
         var hasGaps = HasLeaseTimes || !view.Gaps.All.IsEmpty;
-        sink.Write([HasLeaseTimes ? FormatWithLeaseTimes : hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel]);
+        var format = HasLeaseTimes ? FormatWithLeaseTimes : hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel;
+        sink.Write([writes is null ? format : FormatWithWrites]);
         if (hasLevel) sink.WriteNumber(view.Level);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);

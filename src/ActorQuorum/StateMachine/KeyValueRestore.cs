@@ -3,6 +3,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 
@@ -10,7 +11,7 @@ namespace ActorQuorum.StateMachine;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = KeyValueCapture.FormatWithLeaseTimes;
+    public const byte NewestFormat = KeyValueCapture.FormatWithWrites;
 
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
@@ -20,6 +21,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
+    private PastWrites _writes = new();
     private bool _hasLeases;
     private int _level;
     private long _revision;
@@ -84,13 +86,14 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             _alarms = AlarmSet.ReadFrom(source);
         }
 
+        if (head.Format >= KeyValueCapture.FormatWithWrites) _writes = PastWrites.ReadFrom(source);
         var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted) { Gaps = gaps };
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }
 
     public void Install() => store.ReplaceState(
         _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
-        _revision, _compacted, _auth, _alarms, _level);
+        _revision, _compacted, _auth, _alarms, _level, _writes);
 
     private LeaseTable ReadLeases(ISnapshotSource source, byte format)
     {

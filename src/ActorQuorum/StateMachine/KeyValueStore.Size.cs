@@ -14,7 +14,8 @@ internal sealed partial class KeyValueStore
     /// <summary>The size limit of the state. Once the state exceeds 75% of the limit, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
-    public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes;
+    public long SizeBytes =>
+        _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
 
     private long HighWaterBytes => QuotaBytes - (QuotaBytes / 4);
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
@@ -8,6 +9,7 @@ using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Transactions;
 using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 
@@ -27,6 +29,9 @@ internal sealed partial class KeyValueStore
     // versions for each new one that it writes, so cleanup always outpaces writes.
     private const int DropsPerStep = 16;
 
+    /// <summary>Allows only small responses. Every node builds those of a write that can be retried.</summary>
+    private static readonly MemoryBudget s_smallAnswers = new(0);
+
     private readonly long _answerLimitBytes;
     private readonly MemoryBudget _memory;
     private KeyIndex _index = new();
@@ -36,6 +41,10 @@ internal sealed partial class KeyValueStore
     private volatile int _level = FeatureLevel.Initial;
     private bool _hasVersionsToDrop;
     private KeyValueView? _view;
+    private volatile PastWrites _writes = new();
+
+    /// <summary>The current command and its log index, if its result must be remembered.</summary>
+    private (WriteAttempt Attempt, long Index)? _remembered;
 
     /// <summary>The memory budget for the current command's response. Null if no caller is waiting for the response.</summary>
     private MemoryBudget? _answerMemory;
@@ -68,6 +77,7 @@ internal sealed partial class KeyValueStore
         Auth = _auth,
         Alarms = _alarms,
         Level = _level,
+        Writes = _writes.Summary,
         Gaps = Gaps.Since(_compacted.Value),
     };
 
@@ -81,7 +91,7 @@ internal sealed partial class KeyValueStore
     public IStateCapture Capture()
     {
         Interlocked.Increment(ref _captures);
-        return new KeyValueCapture(View, () => Interlocked.Decrement(ref _captures));
+        return new KeyValueCapture(View, _writes.Capture(), () => Interlocked.Decrement(ref _captures));
     }
 
     /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
@@ -90,8 +100,10 @@ internal sealed partial class KeyValueStore
     /// <summary>
     /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
     /// </summary>
-    internal void ReplaceState(KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level)
+    internal void ReplaceState(
+        KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level, PastWrites writes)
     {
+        (_writes, _remembered) = (writes, null);
         (_auth, _alarms, _level) = (auth, alarms, level);
         (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
         _compacted.Raise(compacted);
@@ -127,11 +139,42 @@ internal sealed partial class KeyValueStore
     {
         _answerMemory = isAwaited ? _memory : null;
         _earlierLeaseChanges = _leaseChanges.Count;
-        if (!Command.TryDecode(command, out var kind, out var request, out var caller) || Commands.GetLevel(kind, request) > _level)
+        var envelope = WriteEnvelope.Open(command, out _);
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller) || Commands.GetLevel(kind, request) > _level
+            || (!envelope.IsEmpty && _level < FeatureLevel.WriteSessions))
         {
             return RefuseUnknown(index, command.Span);
         }
 
+        if (envelope.IsEmpty) return Execute(index, kind, request, caller);
+        var (attempt, stranger) = (WriteAttempt.Create(envelope, caller, kind, request.Span), AccessRules.CheckUser(_auth, caller));
+        if (_writes.Find(attempt, isAuthenticated: stranger is null) is { } earlier) return earlier;
+
+        // These two errors are not remembered: the sender logs in, or opens a new session, and tries again.
+        if ((_writes.Check(attempt, index) ?? stranger) is { } refusal) return refusal.At(_revision);
+        _remembered = (attempt, index);
+        _answerMemory ??= s_smallAnswers;
+        var isFull = attempt.Keyed is not null && _writes.Keys.IsFull;
+        return Remember(isFull ? Refusal.TooManyIdempotencyKeys.At(_revision) : Execute(index, kind, request, caller));
+    }
+
+    /// <summary>Returns the result of a command if an earlier attempt of it was applied. Any thread can call this.</summary>
+    public CommandResult? FindEarlierResult(ReadOnlyMemory<byte> command) =>
+        WriteEnvelope.Open(command, out _) is { IsEmpty: false } envelope
+        && Command.TryDecode(command, out var kind, out var request, out var caller)
+            ? _writes.Find(WriteAttempt.Create(envelope, caller, kind, request.Span), AccessRules.CheckUser(_auth, caller) is null)
+            : null;
+
+    private CommandResult? Remember(CommandResult? result)
+    {
+        if (result is null || _remembered is not var (attempt, index)) return result;
+        _writes.Add(attempt, index, result);
+        (_remembered, _view) = (null, null);
+        return result;
+    }
+
+    private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
+    {
         if (_auth.IsEnabled && AccessRules.Check(_auth, caller, kind, request, _index.Leases) is { } refusal)
         {
             return refusal.At(_revision);
@@ -158,7 +201,8 @@ internal sealed partial class KeyValueStore
             CommandKind.Alarm => ChangeAlarms(request, isFromCluster: false),
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
             CommandKind.SkipRevisions => SkipRevisions(request),
-            _ => RefuseUnknown(index, command.Span),
+            CommandKind.ForgetWrites => ForgetWrites(index, request),
+            _ => throw new UnreachableException($"the command set lists {kind}, but the store cannot apply it"),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
         return result;
@@ -169,7 +213,7 @@ internal sealed partial class KeyValueStore
     {
         var result = _forked is { } forked ? Adopt(forked) : WriteStep();
         if (result is not null) Drop(DropsPerBatch);
-        return result;
+        return Remember(result);
     }
 
     /// <summary>Applies a committed level entry. The level never falls.</summary>
@@ -245,6 +289,12 @@ internal sealed partial class KeyValueStore
 
         CompactTo(Gaps.RoundUp(fields.Revision));
         return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+
+    private CommandResult ForgetWrites(long index, ReadOnlyMemory<byte> request)
+    {
+        _view = null;
+        return _writes.Forget(request.Span, index)?.At(_revision) ?? Answer(default);
     }
 
     private void CompactTo(long revision)

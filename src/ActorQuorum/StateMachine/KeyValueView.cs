@@ -7,6 +7,7 @@ using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
@@ -34,6 +35,8 @@ internal sealed class KeyValueView(
 
     /// <summary>The cluster's feature level when the view was created.</summary>
     public int Level { get; init; } = FeatureLevel.Initial;
+
+    public WriteSummary Writes { get; init; }
 
     /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;

@@ -217,7 +217,7 @@ public sealed class StorageActorTests
     {
         public void Read(ISnapshotSource source) => throw new NotSupportedException();
 
-        public void Install() => store.ReplaceState(new(), revision, store.Compacted, store.Auth, store.Alarms, store.Level);
+        public void Install() => store.ReplaceState(new(), revision, store.Compacted, store.Auth, store.Alarms, store.Level, new());
     }
 
     /// <summary>Records the applied index each time a read is answered.</summary>

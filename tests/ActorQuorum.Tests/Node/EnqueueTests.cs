@@ -151,18 +151,18 @@ public sealed class EnqueueTests
     public async Task A_processor_that_calls_its_own_node_fails_immediately()
     {
         QuorumNode? captured = null;
+        var calls = 0;
         await using var cluster = await InMemoryCluster.StartAsync(1, builder => builder
-            .AddProcessor("nested", (_, payload) => captured!.EnqueueAsync("nested", payload).GetAwaiter().GetResult())
+            .AddProcessor("nested", (_, _) => captured!.EnqueueAsync("nested", $"{++calls}").GetAwaiter().GetResult())
             .AddProcessor("reading", (_, _) => captured!.Store.GetAsync("k").GetAwaiter().GetResult()!.Value));
         captured = await cluster.LeaderAsync();
-        var before = captured.Status.LastIndex;
 
         foreach (var name in new[] { "nested", "reading" })
             (await Should.ThrowAsync<QuorumException>(() => captured.EnqueueAsync(name).InTime()))
                 .Error.ShouldBe(QuorumError.ProcessorFailed);
 
-        captured.Status.LastIndex.ShouldBe(before + 2, "each command was appended once");
         (await captured.Store.PutAsync("k", "v").InTime()).ShouldBe(2);
+        calls.ShouldBe(1, "the nested command never reached the log");
     }
 
     [Fact]

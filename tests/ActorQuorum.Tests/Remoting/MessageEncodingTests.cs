@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Voting;
@@ -170,7 +171,7 @@ public class MessageEncodingTests
         Refused("PT", Reply("with space")).ShouldContain("not a valid processor name");
         Refused("PT", Reply("")).ShouldContain("not a valid processor name");
         Refused("PT", Reply("ümlaut")).ShouldContain("not a valid processor name");
-        Refused("PT", Reply(new string('x', ProcessFields.MaxNameLength + 1))).ShouldContain("65 characters");
+        Refused("PT", Reply(new string('x', ProcessorNames.MaxLength + 1))).ShouldContain("65 characters");
         Refused("PT", Reply("a", "a")).ShouldContain("'a' is listed after 'a'");
         Refused("PT", Reply("a", "B")).ShouldContain("'B' is listed after 'a'");
         string[] maxNames = [.. Enumerable.Range(0, ProcessorSet.MaxCount).Select(i => $"p{i:D3}")];
@@ -186,7 +187,7 @@ public class MessageEncodingTests
         MessageEncoding.Fits(
             new ProcessorsReply(
                 (long)MessageEncoding.NumberLimit - 1,
-                [.. Enumerable.Range(0, ProcessorSet.MaxCount).Select(i => $"{i:D3}".PadRight(ProcessFields.MaxNameLength, 'x'))]),
+                [.. Enumerable.Range(0, ProcessorSet.MaxCount).Select(i => $"{i:D3}".PadRight(ProcessorNames.MaxLength, 'x'))]),
             64 << 10).ShouldBeTrue();
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
@@ -115,7 +116,7 @@ internal static class MessageGenerators
         select new ForwardReply(id, null, null, detail, Math.Max(1, index)));
 
     private static Gen<ImmutableArray<string>> Names =>
-        from names in Gen.Elements("a", "transfer.v2", "Z_1", "-", "9", new string('x', ProcessFields.MaxNameLength)).ListOf()
+        from names in Gen.Elements("a", "transfer.v2", "Z_1", "-", "9", new string('x', ProcessorNames.MaxLength)).ListOf()
         select names.Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
 
     private static Gen<(int Group, long Term)> Head => from g in Group from t in Number select (g, t);

@@ -34,6 +34,7 @@ internal sealed class InvariantSet
     {
         _simulation = simulation;
         Committed = new(nodes, history ?? []);
+        Writes = new(Committed, Coverage);
         _perStep =
         [
             new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
@@ -55,6 +56,8 @@ internal sealed class InvariantSet
     }
 
     public CommittedIsDurable Committed { get; }
+
+    public AppliedOnce Writes { get; }
 
     public NoUnexpectedStop Failures { get; } = new();
 

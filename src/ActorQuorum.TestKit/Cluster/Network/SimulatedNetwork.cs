@@ -12,6 +12,9 @@ namespace ActorQuorum.TestKit.Cluster.Network;
 internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts coverage)
 {
     private static readonly TimeSpan MaxReorderDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>Long enough for a write session of a simulated run to expire.</summary>
+    private static readonly TimeSpan MaxCopyDelay = TimeSpan.FromSeconds(10);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
     private readonly Links<MemberId> _links = new(simulation);
 
@@ -44,6 +47,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     /// <summary>Returns an additional delay for a message. Later messages on the link also wait.</summary>
     public Func<MessageInTransit, TimeSpan>? Delay { get; set; }
+
+    /// <summary>Whether a command is a numbered write that is in the committed log.</summary>
+    public Func<ReadOnlyMemory<byte>, bool> IsCommitted { get; init; } = static _ => false;
 
     public RunRecorder? Recorder { get; set; }
 
@@ -104,7 +110,10 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
         var delay = Delay?.Invoke(inTransit) ?? TimeSpan.Zero;
 
-        // Only Raft messages are duplicated or reordered. Forwarded requests rely on TCP to deliver them at most once.
+        if (message is Forward or RequestBatch && (Duplicate?.Invoke(inTransit) == true || Chance(DuplicatedPerThousand)))
+            foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
+                RepeatLater((from, to), forward);
+
         var isRaftMessage = message is Consensus;
         if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);
@@ -126,6 +135,18 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
 
     private bool Chance(int perThousand) => _links.Chance(perThousand);
+
+    /// <summary>
+    /// Delivers a write again, like an abandoned attempt from an old connection: nobody waits for its answer. A node abandons an attempt
+    /// only together with the right to say "no effect", so the copy of a write that was never committed is dropped.
+    /// </summary>
+    private void RepeatLater((MemberId From, MemberId To) link, Forward forward) =>
+        simulation.After(MaxCopyDelay / (1 << (int)simulation.Random.Below(10)), () =>
+        {
+            if (_endpoints.ContainsKey(link.From) && _endpoints.TryGetValue(link.To, out var receiver)
+                && receiver.Admits(_endpoints[link.From]) && IsCommitted(forward.Payload))
+                Deliver(link, forward with { RequestId = 0 }, receiver, MinLatency);
+        });
 
     private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
         Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay));

@@ -13,8 +13,10 @@ namespace ActorQuorum.Actors.Routing;
 internal sealed class RequestRouter(NodeContext context, NodeSetup node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
+    private const string NoReason = "the leader gave no reason";
 
     private readonly RequestOutbox _outbox = new(node.Peers, node.Memory);
+    private readonly NodeSession _session = new(node, pending);
     private readonly List<Request> _reads = [];
     private readonly List<(long RequestId, long Index)> _waits = [];
     private ShutdownReason? _shutdown;
@@ -58,13 +60,14 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     public void OnReply(MemberId from, ForwardReply reply)
     {
         node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
-        if (pending.Find(reply.RequestId) is not { Stage: RequestStage.Forwarded } request || request.ForwardedTo != from) return;
+        if (pending.Find(reply.RequestId) is not { Stage: RequestStage.Forwarded } request || request.SentTo != from) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
         if (reply.Error is not { } error) AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
         // After these two errors, the request had no effect, so it is safe to retry.
         else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
-        else pending.Fail(request, error, reply.Detail ?? "the leader gave no reason");
+        else if (error == QuorumError.OutcomeUnknown) pending.Abandon(request, reply.Detail ?? NoReason);
+        else pending.Refuse(request, error, reply.Detail ?? NoReason);
     }
 
     public void OnElectionTurn(ElectionTurn turn)
@@ -73,20 +76,20 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         _leader = turn.Status.Leader;
         foreach (var refused in turn.Refused)
         {
-            if (pending.Find(refused.RequestId) is not { } request) continue;
-            if (!refused.IsOverloaded) Requeue(request);
+            if (pending.Find(refused.RequestId) is not { Stage: RequestStage.InCore } request) continue;
+            if (!refused.IsOverloaded) pending.Requeue(request);
             else
-                pending.Fail(request, QuorumError.Overloaded,
+                pending.Refuse(request, QuorumError.Overloaded,
                     "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
         }
 
-        if (turn.Membership is { } membership) OnMembershipTurn(membership);
+        if (turn.Membership is { } membership) MembershipAnswers.Deliver(membership, pending, node.View.State.View.Revision);
         foreach (var ready in turn.Reads) OnReadsConfirmed(ready);
 
-        // A former leader may never answer. Commands are not retried, because they may have taken effect.
-        foreach (var request in hasNewLeader ? pending.GetForwarded() : [])
-            if (request.IsQuery && request.ForwardedTo != _leader)
-                pending.Defer(request);
+        // A former leader may never answer. This node's own core refuses the queries that it still has.
+        foreach (var request in hasNewLeader ? pending.GetSent() : [])
+            if (request.CanRepeat && request.SentTo != _leader && !(request.IsQuery && request.SentTo == node.Self))
+                pending.Abandon(request, "the leader has changed");
 
         // Requests that the leader's core refused during a transfer wait for the next tick. Retrying now would be a busy loop.
         if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
@@ -95,37 +98,22 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     public void OnWaitEnded(EndedWait wait)
     {
         if (pending.Find(wait.RequestId) is not { } request) return;
-        if (wait.End == WaitEnd.Replaced)
+        if (wait.End == WaitEnd.Applied)
         {
-            Requeue(request);
+            if (wait.Result is { } result) Complete(request, result, wait.Index);
+            else if (request.Stage == RequestStage.InStorage) Answer(request);
         }
-        else if (wait.End == WaitEnd.Unknown)
+        else if (request.Stage == RequestStage.InCore)
         {
-            pending.Fail(request, QuorumError.OutcomeUnknown,
-                "a snapshot from the leader replaced the command's log entry; read the data before you retry");
-        }
-        else if (wait.Result is not { } result)
-        {
-            Answer(request);
-        }
-        else if (pending.Remove(request))
-        {
-            node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
-            if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, wait.Index);
-            else request.ReplyTo.Answer(result);
+            if (wait.End == WaitEnd.Replaced) pending.Requeue(request);
+            else pending.Abandon(request, "a snapshot from the leader replaced the command's log entry; read the data before you retry");
         }
     }
 
-    /// <summary>Retries the queries that were forwarded to a peer. Commands have an unknown outcome, because it may have them.</summary>
     public void OnPeerLost(MemberId peer)
     {
-        foreach (var request in pending.GetForwarded().Where(request => request.ForwardedTo == peer))
-        {
-            if (request.IsQuery) pending.Defer(request);
-            else
-                pending.Fail(request, QuorumError.OutcomeUnknown,
-                    $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
-        }
+        foreach (var request in pending.GetSent().Where(request => request.SentTo == peer))
+            pending.Abandon(request, $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
     }
 
     public void Tick()
@@ -166,19 +154,6 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         _outbox.DropWaiting();
     }
 
-    private static QuorumError ToError(MembershipRefusal refusal) => refusal switch
-    {
-        MembershipRefusal.ChangeInProgress => QuorumError.ChangeInProgress,
-        MembershipRefusal.AlreadyMember => QuorumError.AlreadyAMember,
-        MembershipRefusal.NoSuchMember => QuorumError.NoSuchMember,
-        MembershipRefusal.LearnerNotReady => QuorumError.LearnerBehind,
-        MembershipRefusal.NotLearner => QuorumError.NotALearner,
-        MembershipRefusal.LastVoter or MembershipRefusal.NoMajority => QuorumError.TooFewVoters,
-        MembershipRefusal.TooMany => QuorumError.TooManyMembers,
-        MembershipRefusal.Malformed => QuorumError.Refused,
-        _ => QuorumError.OutcomeUnknown,
-    };
-
     /// <summary>Combines the reads of a turn into one request, because a single read index is valid for all of them.</summary>
     private void RouteReads()
     {
@@ -200,8 +175,16 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         }
         else if (Admit(request) is { } hold)
         {
-            if (hold.CanWait) pending.Defer(request, hold);
-            else pending.Fail(request, hold.Error, hold.Reason!);
+            // A full store must not refuse the retry of a write that has succeeded.
+            if (request.Kind == RequestKind.Command && node.Store.FindEarlierResult(request.Outgoing) is { } earlier
+                && node.View.State is var state && state.View.Revision >= earlier.Revision)
+                Complete(request, earlier, state.AppliedIndex);
+            else if (hold.CanWait) pending.Defer(request, hold);
+            else pending.Refuse(request, hold.Error, hold.Reason!);
+        }
+        else if (!_leader.IsNone && !_session.TryNumber(request, context.Now))
+        {
+            pending.Defer(request);
         }
         else if (_leader == node.Self)
         {
@@ -217,14 +200,14 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
                 $"{node.Name} was removed from its cluster: send the request to a member, or add this node again");
         }
         else if (_leader.IsNone || !_outbox.Send(_leader, new Forward(
-            request.Id, request.Kind, request.Kind == RequestKind.Query ? default : request.Payload, request.Deadline - context.Now)))
+            request.Id, request.Kind, request.Kind == RequestKind.Query ? default : request.Outgoing, request.Deadline - context.Now)))
         {
             pending.Defer(request);
         }
         else
         {
             node.Tally.Forwarded++;
-            (request.Stage, request.ForwardedTo) = (RequestStage.Forwarded, _leader);
+            (request.Stage, request.SentTo) = (RequestStage.Forwarded, _leader);
         }
     }
 
@@ -239,10 +222,11 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     private void RouteToCore(Request request)
     {
         request.Stage = RequestStage.InCore;
+        request.SentTo = node.Self;
         if (request.Kind == RequestKind.Command)
         {
             node.Tally.Proposals++;
-            context.Election.Tell(new Propose(request.Id, request.Payload));
+            context.Election.Tell(new Propose(request.Id, request.Outgoing));
         }
         else if (request.IsQuery)
         {
@@ -273,20 +257,6 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         }
     }
 
-    private void OnMembershipTurn(MembershipTurn turn)
-    {
-        foreach (var done in turn.Done)
-            if (pending.Find(done.RequestId) is { } request && pending.Remove(request))
-                request.ReplyTo.Answer(new(0, null, node.View.State.View.Revision, done.Membership.Encode()));
-        foreach (var refused in turn.Refused)
-        {
-            if (pending.Find(refused.RequestId) is not { } request) continue;
-            if (refused.Refusal == MembershipRefusal.NotLeader) Requeue(request);
-            else if (refused.Refusal == MembershipRefusal.NotReady) pending.Defer(request);
-            else pending.Fail(request, ToError(refused.Refusal), refused.Text);
-        }
-    }
-
     private void AnswerAt(long index, Request request)
     {
         if (node.View.State.AppliedIndex >= index) Answer(request);
@@ -299,26 +269,34 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         _waits.Add((request.Id, index));
     }
 
+    /// <summary>Answers a command that this node has applied as the leader.</summary>
+    private void Complete(Request request, CommandResult result, long index)
+    {
+        if (pending.HandleExpiry(request, result) || !pending.Remove(request)) return;
+        node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
+        if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, index);
+        else request.ReplyTo.Answer(result);
+    }
+
     /// <summary>Answers a request whose index is applied.</summary>
     private void Answer(Request request)
     {
-        var result = request.Result ?? (request.Kind == RequestKind.Lease ? leases.Answer(request) : null);
+        if (request.Result is { } kept)
+        {
+            if (!pending.HandleExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Answer(kept);
+            return;
+        }
+
+        var result = request.Kind == RequestKind.Lease ? leases.Answer(request) : null;
         if (result is null && request.Kind == RequestKind.Lease)
         {
             if (_leader == node.Self) pending.Defer(request);
-            else Requeue(request);
+            else pending.Requeue(request);
             return;
         }
 
         pending.Remove(request);
         if (result is null) request.ReplyTo.AnswerFrom(node.View.State.View);
         else request.ReplyTo.Answer(result);
-    }
-
-    /// <summary>Retries a request that had no effect. A local one waits for the next leader, and a forwarded one goes back.</summary>
-    private void Requeue(Request request)
-    {
-        if (request.IsForwarded) pending.Fail(request, QuorumError.NoLeader, "this member is no longer the leader");
-        else pending.Defer(request);
     }
 }

@@ -84,7 +84,10 @@ internal sealed class StateChecks(DutyContext context) : IDuty
         // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
         if (voters.Length < 2 && !_alarm.Members.Any()) return;
         var (number, state) = ((context.Core.Term << ChecksPerTermBits) + ++_checks, context.State);
-        var request = new DigestRequest(number, state.AppliedIndex, state.View.Revision, state.View.Compacted, state.View.Auth.Version);
+        var request = new DigestRequest(number, state.AppliedIndex, state.View.Revision, state.View.Compacted, state.View.Auth.Version)
+        {
+            SealIndex = state.View.Writes.SealIndex,
+        };
         _check = new(number, _node.Self, voters, context.Now, interval / 2);
         Hash(_node.Self, request);
         foreach (var voter in voters)
@@ -104,7 +107,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
             // Below the compacted revision, members can differ in which versions they still hold.
             var view = context.State.View;
             if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
-                && view.Auth.Version == request.AuthVersion && _node.View.Core.CanVote)
+                && view.Auth.Version == request.AuthVersion && view.Writes.SealIndex == request.SealIndex && _node.View.Core.CanVote)
                 context.Tell(new HashState(view, request, from));
             else
                 OnHashed(new(from, request.Number, null));

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
@@ -26,7 +27,7 @@ public sealed partial class QuorumBuilder
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(handler);
-        if (ProcessorSet.ValidateName(name) is { } why) throw new ArgumentException(why, nameof(name));
+        if (ProcessorNames.Validate(name) is { } why) throw new ArgumentException(why, nameof(name));
         if (_processors.ContainsKey(name)) throw new ArgumentException($"The processor '{name}' was already added.", nameof(name));
         if (_processors.Count == ProcessorSet.MaxCount)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Remoting.Messages;
@@ -72,7 +73,7 @@ internal static partial class MessageEncoding
         string? previous = null;
         foreach (var name in m.Names)
         {
-            if (!ProcessFields.IsValidName(Encoding.UTF8.GetBytes(name)))
+            if (!ProcessorNames.IsValid(Encoding.UTF8.GetBytes(name)))
             {
                 throw new MalformedMessageException($"a string of {name.Length} characters is not a valid processor name");
             }

@@ -167,6 +167,7 @@ internal static partial class MessageEncoding
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
             CompactedAndOne = (ulong)(m.Compacted - CompactedRevision.None), AuthVersion = (ulong)m.AuthVersion,
+            SealIndex = (ulong)m.SealIndex,
         },
         DigestReply m => new Wire.DigestReply
         {
@@ -195,7 +196,7 @@ internal static partial class MessageEncoding
 
     private static DigestRequest FromWire(Wire.DigestRequest m) => new(
         Number(m.Number), Number(m.Index), Number(m.Revision),
-        Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion));
+        Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion)) { SealIndex = Number(m.SealIndex) };
 
     private static DigestReply FromWire(Wire.DigestReply m) =>
         new(Number(m.Number), m.IsKnown && m.Format == ContentDigest.Format ? m.Hash : null);

@@ -74,7 +74,11 @@ internal sealed record SpaceShortage : PeerMessage
 /// <param name="Revision">The revision to hash.</param>
 /// <param name="Compacted">The leader's compacted revision. Hashes are comparable only if it matches the member's.</param>
 /// <param name="AuthVersion">The version of the leader's users and roles. It must also match the member's.</param>
-internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage;
+internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage
+{
+    /// <summary>The log index at which the leader's past writes were last sealed. It must also match the member's.</summary>
+    public long SealIndex { get; init; }
+}
 
 /// <summary>The answer to <see cref="DigestRequest"/>. The hash is null if the member cannot compute a comparable one.</summary>
 internal sealed record DigestReply(long Number, ulong? Hash) : PeerMessage;

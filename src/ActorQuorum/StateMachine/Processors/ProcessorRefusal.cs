@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Requests;
 
@@ -9,22 +10,14 @@ namespace ActorQuorum.StateMachine.Processors;
 /// </summary>
 internal static class ProcessorRefusal
 {
-    /// <summary>The handler threw an exception or exceeded a limit (gRPC's ABORTED).</summary>
-    public const int FailedCode = 10;
-
-    /// <summary>
-    /// The processor does not exist (gRPC's UNIMPLEMENTED). A leader that runs an earlier release sends this code instead of
-    /// <see cref="QuorumError.UnknownProcessor"/>.
-    /// </summary>
-    public const int UnknownCode = 12;
-
+    private const int FailedCode = ProcessorNames.FailedCode;
     private const int InvalidArgument = 3;
     private const int MaxMessageLength = 1000;
     private const int MaxListedMembers = 7;
 
     public static Refusal BadName { get; } = new(
         InvalidArgument,
-        $"actorquorum: a processor's name must have 1 to {ProcessFields.MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-'");
+        $"actorquorum: a processor's name must have 1 to {ProcessorNames.MaxLength} letters (a-z, A-Z), digits, '.', '_' and '-'");
 
     /// <summary>The leader does not have the processor, so it does not append the command.</summary>
     public static string Unknown(string name, string leader) =>

@@ -25,12 +25,6 @@ internal sealed class ProcessorSet(
     /// <remarks><paramref name="names"/> must be sorted in ordinal order.</remarks>
     public static bool Contains(ImmutableArray<string> names, string name) => names.BinarySearch(name, StringComparer.Ordinal) >= 0;
 
-    /// <summary>Returns an error message, or null if the name is valid.</summary>
-    public static string? ValidateName(string name) => ProcessFields.IsValidName(Encoding.UTF8.GetBytes(name))
-        ? null
-        : $"A processor's name must have 1 to {ProcessFields.MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', "
-            + $"but is \"{name}\".";
-
     public bool TryFind(string name, [NotNullWhen(true)] out ProcessorHandler? handler) => _handlers.TryGetValue(name, out handler);
 
     public void ReportFailure(string name, long index, Exception cause) => onFailed?.Invoke(name, index, cause);

@@ -74,7 +74,19 @@ internal sealed record Refusal(int Code, string Error)
     /// </summary>
     public static Refusal AnswerLost { get; } = new(
         Unavailable,
-        "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead");
+        $"{EtcdErrors.TookEffect}, but there is no memory for its answer (limits.client-memory); read the keys instead");
+
+    /// <summary>An earlier attempt was applied, and its response was too large to keep.</summary>
+    public static Refusal AnswerNotKept { get; } =
+        new(Unavailable, $"{EtcdErrors.TookEffect} in an earlier attempt, but its answer was too large to keep; read the keys instead");
+
+    /// <summary>This attempt had no effect, and the store no longer knows about earlier ones.</summary>
+    public static Refusal SessionExpired { get; } = new(Unavailable, EtcdErrors.SessionExpired);
+
+    public static Refusal TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
+
+    public static Refusal IdempotencyKeyReused { get; } =
+        new(FailedPrecondition, "actorquorum: this idempotency key was used for a different request; give each write its own key");
 
     public static Refusal UnknownCommand { get; } =
         new(NotImplemented, "actorquorum: this version does not support this kind of command");

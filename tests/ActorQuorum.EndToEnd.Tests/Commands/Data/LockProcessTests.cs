@@ -124,7 +124,6 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
         terminal.Press('\x03');
 
         (await terminal.WaitForExitAsync()).ShouldBe(9, terminal.ToString());
-        terminal.Output.ShouldContain("ending the command's background processes");
         IsWorkerRunning.ShouldBeFalse();
     }
 

@@ -326,7 +326,7 @@ public sealed class ProcessorTests
     [InlineData("a-name-that-is-much-too-long-to-stand-in-a-log-line-as-it-is-12345")]
     public void An_invalid_name_is_refused_everywhere(string name)
     {
-        ProcessorSet.ValidateName(name)!.ShouldContain("A processor's name must have 1 to 64");
+        ProcessorNames.Validate(name)!.ShouldContain("A processor's name must have 1 to 64");
         Should.Throw<ArgumentException>(() => new QuorumBuilder().AddProcessor(name, (_, _) => default));
         new ProcessorRig().Run(name).Code.ShouldBe(3);
     }

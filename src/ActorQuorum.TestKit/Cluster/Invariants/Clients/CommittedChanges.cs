@@ -14,7 +14,7 @@ internal sealed record CommittedChange(long Revision, string Key, string? Value,
 /// The changes that watches are expected to deliver. They are computed by comparing a store's contents before and after each
 /// committed entry. This keeps them independent of the revision history that watches read.
 /// </summary>
-internal sealed class CommittedChanges(CommittedIsDurable committed)
+internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce writes)
 {
     private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });
     private readonly KeyValueStore _store = new();
@@ -35,7 +35,8 @@ internal sealed class CommittedChanges(CommittedIsDurable committed)
     private void Apply(Entry entry)
     {
         var before = _store.Revision;
-        if (entry.Kind == EntryKind.Command) _store.Apply(entry.Index, entry.Payload);
+        if (entry.Kind == EntryKind.Command)
+            writes.Applied(entry, _store.Apply(entry.Index, entry.Payload), _store.Revision != before);
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);

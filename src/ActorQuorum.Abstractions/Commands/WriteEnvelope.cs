@@ -1,0 +1,76 @@
+using System.Buffers.Binary;
+
+namespace ActorQuorum.Commands;
+
+/// <summary>
+/// What lets the cluster recognize the retry of a command. Each part wraps the command: a format byte, the command's kind, and the part.
+/// The number is the outer one.
+/// </summary>
+/// <param name="Number">The number in a write session, or null.</param>
+/// <param name="Key">The caller's idempotency key, or empty.</param>
+internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemory<byte> Key)
+{
+    public const int MaxKeyBytes = 256;
+
+    /// <summary>The gRPC metadata that holds an idempotency key as ASCII text.</summary>
+    public const string KeyHeader = "idempotency-key";
+
+    /// <summary>The gRPC metadata that holds an idempotency key of any bytes.</summary>
+    public const string BinaryKeyHeader = "idempotency-key-bin";
+
+    /// <summary>The gRPC metadata that holds a <see cref="WriteNumber"/>.</summary>
+    public const string NumberHeader = "actorquorum-write-bin";
+
+    // The formats 1 to 3 are those of a plain command.
+    private const byte NodeNumberFormat = 4;
+    private const byte ClientNumberFormat = 5;
+    private const byte KeyFormat = 6;
+    private const int PrefixBytes = 2;
+
+    public bool IsEmpty => Number is null && Key.IsEmpty;
+
+    public static byte[] AddNumber(ReadOnlySpan<byte> command, in WriteNumber number)
+    {
+        var wrapped = Wrap(command, number.IsFromNode ? NodeNumberFormat : ClientNumberFormat, WriteNumber.SizeBytes);
+        number.WriteTo(wrapped.AsSpan(PrefixBytes));
+        return wrapped;
+    }
+
+    public static byte[] AddKey(ReadOnlySpan<byte> command, ReadOnlySpan<byte> key)
+    {
+        var wrapped = Wrap(command, KeyFormat, sizeof(ushort) + key.Length);
+        BinaryPrimitives.WriteUInt16LittleEndian(wrapped.AsSpan(PrefixBytes), (ushort)key.Length);
+        key.CopyTo(wrapped.AsSpan(PrefixBytes + sizeof(ushort)));
+        return wrapped;
+    }
+
+    /// <summary>Reads the envelope, and returns the command within. A malformed part is not removed, so decoding fails later.</summary>
+    public static WriteEnvelope Open(ReadOnlyMemory<byte> command, out ReadOnlyMemory<byte> inner)
+    {
+        inner = command;
+        WriteNumber? number = null;
+        if (inner.Span is [NodeNumberFormat or ClientNumberFormat, var kind, .. var rest] && WriteNumber.TryRead(rest, out var read)
+            && IsCommandOf(kind, rest[WriteNumber.SizeBytes..]))
+        {
+            number = read with { IsFromNode = inner.Span[0] == NodeNumberFormat };
+            inner = inner[(PrefixBytes + WriteNumber.SizeBytes)..];
+        }
+
+        if (inner.Span is not [KeyFormat, var keyedKind, var low, var high, .. var keyed]) return new(number, default);
+        var length = low | (high << 8);
+        if (length is 0 or > MaxKeyBytes || length > keyed.Length || !IsCommandOf(keyedKind, keyed[length..])) return new(number, default);
+        var key = inner.Slice(PrefixBytes + sizeof(ushort), length);
+        inner = inner[(PrefixBytes + sizeof(ushort) + length)..];
+        return new(number, key);
+    }
+
+    private static bool IsCommandOf(byte kind, ReadOnlySpan<byte> command) => command is [_, var inner, ..] && inner == kind;
+
+    private static byte[] Wrap(ReadOnlySpan<byte> command, byte format, int partBytes)
+    {
+        var wrapped = GC.AllocateUninitializedArray<byte>(PrefixBytes + partBytes + command.Length);
+        (wrapped[0], wrapped[1]) = (format, command[1]);
+        command.CopyTo(wrapped.AsSpan(PrefixBytes + partBytes));
+        return wrapped;
+    }
+}

@@ -1,0 +1,138 @@
+using System.Diagnostics;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Calls;
+
+/// <summary>
+/// Sends writes in a write session, and repeats them until their deadline. A server without sessions, such as etcd, gets each write only
+/// once.
+/// </summary>
+internal sealed class RetriedWrites(EndpointGroup endpoints)
+{
+    public const string NeedsUpgrade = "actorquorum: the request needs a higher feature level; upgrade all members";
+
+    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A shorter time is not split between two attempts.</summary>
+    private static readonly TimeSpan s_minSplitTime = TimeSpan.FromSeconds(4);
+
+    /// <summary>How long a cluster without sessions is not asked again. It may be in the middle of an upgrade.</summary>
+    private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
+
+    private WriteSession? _session;
+    private long _refusedAt;
+
+    /// <param name="start">Starts one attempt.</param>
+    /// <param name="key">The caller's idempotency key, or empty.</param>
+    /// <param name="timeout">The total timeout of all attempts.</param>
+    /// <param name="cancellationToken">Cancels the call. The write may still take effect.</param>
+    /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
+    public async Task<T> CallAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, ReadOnlyMemory<byte> key, TimeSpan timeout,
+        CancellationToken cancellationToken = default)
+    {
+        var deadline = new Deadline(Stopwatch.GetTimestamp(), timeout);
+        while (true)
+        {
+            if ((Volatile.Read(ref _session) ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).ConfigureAwait(false))
+                is not { } session)
+            {
+                // Such a server would ignore the key.
+                if (!key.IsEmpty) throw new CallFailedException(CallFailure.Refused, NeedsUpgrade) { Address = "the cluster" };
+                return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).ConfigureAwait(false);
+            }
+
+            var metadata = new Metadata { { WriteEnvelope.NumberHeader, session.Begin(out var write) } };
+            if (!key.IsEmpty) metadata.Add(WriteEnvelope.BinaryKeyHeader, key.ToArray());
+            try
+            {
+                return await RepeatAsync((node, options) => start(node, options.WithHeaders(metadata)), deadline, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (CallFailedException e) when (e is { Failure: CallFailure.NotTaken, Message: EtcdErrors.SessionExpired })
+            {
+                // The session was idle for too long, and the only attempt had no effect.
+                Interlocked.CompareExchange(ref _session, null, session);
+            }
+            finally
+            {
+                session.End(write);
+            }
+        }
+    }
+
+    /// <summary>Whether only the state machine gives this error. It would have given the result of an earlier attempt instead.</summary>
+    private static bool IsFinal(CallFailedException e) => e.Failure == CallFailure.Refused
+        && e.Status?.StatusCode is StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted;
+
+    private async Task<T> RepeatAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
+    {
+        CallFailedException? unanswered = null;
+        for (var pause = s_firstPause; ; pause = TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, s_maxPause.Ticks)))
+        {
+            try
+            {
+                // Leave time for another node, in case this one hangs.
+                var time = deadline.Remaining is var left && left > s_minSplitTime && endpoints.Endpoints.Count > 1 ? left / 2 : left;
+                return await endpoints.CallAsync(start, isWrite: true, time, cancellationToken).ConfigureAwait(false);
+            }
+            catch (CallFailedException e) when (e.Message == EtcdErrors.SessionExpired)
+            {
+                throw new CallFailedException(unanswered is null ? CallFailure.NotTaken : CallFailure.AnswerLost, e.Message, e)
+                {
+                    Address = e.Address,
+                };
+            }
+            catch (CallFailedException e) when (!IsFinal(e) && !e.Message.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
+            {
+                if (e.Failure is CallFailure.Unavailable or CallFailure.AnswerLost) unanswered = e;
+                else if (unanswered is null) throw;
+                if (deadline.Remaining <= 2 * pause)
+                {
+                    if (unanswered == e) throw;
+                    throw new CallFailedException(
+                        CallFailure.AnswerLost, $"{unanswered.Message.TrimEnd('.')}; the last retry failed with: {e.Message}", unanswered)
+                    {
+                        Address = unanswered.Address,
+                    };
+                }
+            }
+
+            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns null if the cluster has no write sessions.</summary>
+    private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
+    {
+        var refusedAt = Volatile.Read(ref _refusedAt);
+        if (trustsRefusal && refusedAt != 0 && Stopwatch.GetElapsedTime(refusedAt) < s_askAgainAfter) return null;
+        try
+        {
+            var opened = await endpoints.CallAsync(
+                static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.OpenSession, null, options, new OpenSessionRequest()),
+                isWrite: false, deadline.Remaining, cancellationToken).ConfigureAwait(false);
+
+            // Concurrent callers share the session of the first one.
+            if (opened.Since > 0 && new WriteSession(opened.Since) is var session)
+                return Interlocked.CompareExchange(ref _session, session, null) ?? session;
+        }
+        catch (CallFailedException e) when (e.Status?.StatusCode == StatusCode.Unimplemented)
+        {
+            // The server is etcd, or an older release.
+        }
+
+        Volatile.Write(ref _refusedAt, Stopwatch.GetTimestamp());
+        return null;
+    }
+
+    private readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
+    {
+        public TimeSpan Remaining =>
+            Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
+    }
+}

@@ -1,0 +1,44 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Http;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Requests;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>Opens write sessions, and calls processors. This service is not part of etcd's API.</summary>
+internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Writes.WritesBase
+{
+    public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
+    {
+        // A node that has just started does not know the cluster's level yet.
+        if (node.Status.FeatureLevel < FeatureLevel.WriteSessions)
+            await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        var status = node.Status;
+        return new() { Since = status.FeatureLevel < FeatureLevel.WriteSessions ? 0 : status.AppliedIndex };
+    }
+
+    public override async Task<ProcessResponse> Process(ProcessRequest request, ServerCallContext context)
+    {
+        // Check before the leader does, whose error would tell a stranger which processors exist.
+        var caller = access.GetCaller(context);
+        CallAccess.ThrowIf(AccessRules.CheckRoot(access.State, caller));
+        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Process, request, caller), context);
+        try
+        {
+            var payload = (await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Payload;
+            memory.Reserve(payload.Length, context, Refusal.AnswerLost);
+            return new() { Result = UnsafeByteOperations.UnsafeWrap(payload) };
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.UnknownProcessor)
+        {
+            throw new Status(StatusCode.Unimplemented, $"actorquorum: {e.Message}").ToException();
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Etcd;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+/// <summary>
+/// Dissertation §6.3: if the log has a numbered write more than once, the later copies change nothing. They return the first result, or
+/// say that it is no longer known.
+/// </summary>
+internal sealed class AppliedOnce(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
+{
+    private readonly HashSet<(long Session, long Number)> _committed = [];
+    private readonly Dictionary<(long Session, long Number), (long Index, CommandResult Result)> _applied = [];
+    private int _readCount;
+
+    public bool IsCommitted(ReadOnlyMemory<byte> command)
+    {
+        for (; _readCount < committed.Entries.Count; _readCount++)
+            if (committed.Entries[_readCount].Entry is { Kind: EntryKind.Command } entry && GetId(entry.Payload) is { } each)
+                _committed.Add(each);
+        return GetId(command) is { } id && _committed.Contains(id);
+    }
+
+    /// <summary>Called for each committed command, in log order, with its effect on a store that replays the log.</summary>
+    public void Applied(Entry entry, CommandResult result, bool hasChanged)
+    {
+        if (GetId(entry.Payload) is not { } id) return;
+        var isExpired = result.Error == EtcdErrors.SessionExpired;
+        if (!_applied.TryGetValue(id, out var first))
+        {
+            if (!isExpired) _applied.Add(id, (entry.Index, result));
+            return;
+        }
+
+        coverage.RepeatedWrites++;
+        var isSame = result.Revision == first.Result.Revision && result.Payload.Span.SequenceEqual(first.Result.Payload.Span);
+        Require(!hasChanged && (isSame || isExpired), $"the write at {first.Index} is applied again at {entry.Index}");
+    }
+
+    private static (long, long)? GetId(ReadOnlyMemory<byte> command) =>
+        WriteEnvelope.Open(command, out _).Number is { } write ? (write.Session, write.Number) : null;
+}

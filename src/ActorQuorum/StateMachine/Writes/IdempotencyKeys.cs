@@ -1,0 +1,118 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Writes;
+
+/// <summary>A write with an idempotency key.</summary>
+/// <param name="Key">A hash of the owner and the key.</param>
+/// <param name="Fingerprint">A checksum of the request, which reveals a key that is used for two different writes.</param>
+internal readonly record struct KeyedWrite(UInt128 Key, uint Fingerprint)
+{
+    public static KeyedWrite Create(string owner, ReadOnlySpan<byte> key, CommandKind kind, ReadOnlySpan<byte> request)
+    {
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+
+        // UTF-8 never contains the byte 0xff, so two different pairs never give the same input.
+        SHA256.HashData([.. Encoding.UTF8.GetBytes(owner), 0xff, .. key], hash);
+
+        // The server chooses a new lease id for each attempt of a grant.
+        var fingerprint = Crc32C.Append((uint)kind, kind == CommandKind.LeaseGrant ? [] : request);
+        return new(BinaryPrimitives.ReadUInt128LittleEndian(hash), fingerprint);
+    }
+}
+
+/// <summary>
+/// The results of successful writes that had an idempotency key. A full table refuses new keys, because forgetting an old one early
+/// could let its write happen twice.
+/// </summary>
+internal sealed class IdempotencyKeys
+{
+    public const int MaxCount = 256 << 10;
+
+    private const int BytesPerKey = 220;
+
+    private readonly Dictionary<UInt128, Kept> _byKey = [];
+    private readonly Queue<Kept> _byAge = new();
+    private readonly KeptResults _kept = new(32 << 20);
+
+    public bool IsFull => _byKey.Count >= MaxCount;
+
+    public long SizeBytes => ((long)_byKey.Count * BytesPerKey) + _kept.SizeBytes;
+
+    /// <summary>The log index of the oldest write, or zero if there is none.</summary>
+    public long OldestIndex => _byAge.TryPeek(out var oldest) ? oldest.Index : 0;
+
+    public ulong Checksum { get; private set; }
+
+    /// <summary>Returns the first result, an error if the key belongs to another request, or null if the key is new.</summary>
+    public CommandResult? Find(in KeyedWrite write) => _byKey.GetValueOrDefault(write.Key) switch
+    {
+        null => null,
+        var kept => kept.Write == write ? kept.Result : Refusal.IdempotencyKeyReused.At(kept.Result.Revision),
+    };
+
+    public void Add(in KeyedWrite write, long index, CommandResult result) => Add(new(write, index, _kept.Keep(result)));
+
+    /// <summary>Forgets the writes at or before a log index.</summary>
+    public void ForgetUpTo(long index)
+    {
+        while (_byAge.TryPeek(out var oldest) && oldest.Index <= index)
+        {
+            _byKey.Remove(_byAge.Dequeue().Write.Key);
+            _kept.Release(oldest.Result);
+            Checksum -= oldest.Hash;
+        }
+    }
+
+    /// <summary>Copies the table. Each of the returned steps writes a small part of the copy.</summary>
+    public IEnumerable<Action<ISnapshotSink>> Capture()
+    {
+        var all = _byAge.ToArray();
+        return all.Select(kept => (Action<ISnapshotSink>)kept.WriteTo).Prepend(sink => sink.WriteNumber(all.Length));
+    }
+
+    public static IdempotencyKeys ReadFrom(ISnapshotSource source)
+    {
+        var table = new IdempotencyKeys();
+        Span<byte> key = stackalloc byte[16];
+        for (var (count, previous) = (source.ReadNumber(), 0L); count > 0; count--)
+        {
+            source.Read(key);
+            var write = new KeyedWrite(BinaryPrimitives.ReadUInt128LittleEndian(key), (uint)source.ReadNumber());
+            var kept = new Kept(write, source.ReadNumber(), table._kept.Read(source));
+            if (kept.Index <= previous || table.IsFull || table._byKey.ContainsKey(write.Key))
+                throw source.Damaged("its idempotency keys are out of order, repeated or too many");
+            previous = kept.Index;
+            table.Add(kept);
+        }
+
+        return table;
+    }
+
+    private void Add(Kept kept)
+    {
+        _byKey.Add(kept.Write.Key, kept);
+        _byAge.Enqueue(kept);
+        Checksum += kept.Hash;
+    }
+
+    private sealed record Kept(KeyedWrite Write, long Index, CommandResult Result)
+    {
+        public ulong Hash => RecordHash.Of((long)Write.Key, (long)(Write.Key >> 64), Write.Fingerprint, Index, Result.Revision);
+
+        public void WriteTo(ISnapshotSink sink)
+        {
+            Span<byte> key = stackalloc byte[16];
+            BinaryPrimitives.WriteUInt128LittleEndian(key, Write.Key);
+            sink.Write(key);
+            sink.WriteNumber(Write.Fingerprint);
+            sink.WriteNumber(Index);
+            KeptResults.Write(sink, Result);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Writes;
+
+/// <summary>Limits the memory of the results that wait for a retry, and writes them to snapshots.</summary>
+/// <param name="limitBytes">The limit for all payloads and error texts together.</param>
+internal sealed class KeptResults(long limitBytes)
+{
+    public const int MaxPayloadBytes = 4 << 10;
+
+    /// <summary>Results up to this size are always kept. The limit on their number bounds their memory.</summary>
+    private const int SmallBytes = 64;
+
+    private const int MaxCode = 16;
+
+    public long SizeBytes { get; private set; }
+
+    /// <summary>
+    /// Returns what to keep of a result. It is the same on every node, although only the leader builds a large payload.
+    /// </summary>
+    public CommandResult Keep(CommandResult result)
+    {
+        var hasRoom = SizeBytes + SizeOf(result) <= limitBytes;
+        if (result.Error == Refusal.AnswerLost.Error || result.Payload.Length > MaxPayloadBytes || (!hasRoom && result.IsSuccess))
+            result = Refusal.AnswerNotKept.At(result.Revision);
+        else if (!hasRoom && result.Error is { Length: > 2 * SmallBytes } error)
+            result = result with { Error = error[..(char.IsHighSurrogate(error[SmallBytes - 1]) ? SmallBytes - 1 : SmallBytes)] };
+        SizeBytes += SizeOf(result);
+        return result;
+    }
+
+    public void Release(CommandResult result) => SizeBytes -= SizeOf(result);
+
+    public static void Write(ISnapshotSink sink, CommandResult result)
+    {
+        var body = result.IsSuccess ? result.Payload.Span : Encoding.UTF8.GetBytes(result.Error!);
+        sink.WriteNumber(result.Code);
+        sink.WriteNumber(result.Revision);
+        sink.WriteNumber(body.Length);
+        sink.Write(body);
+    }
+
+    public CommandResult Read(ISnapshotSource source)
+    {
+        var (code, revision) = (source.ReadNumber(), source.ReadNumber());
+        if (code > MaxCode) throw source.Damaged($"a kept result has the code {code}");
+        var body = source.ReadBytes(source.ReadNumber(), "a kept result");
+        CommandResult result = code == 0 ? new(0, null, revision, body) : new((int)code, Encoding.UTF8.GetString(body), revision, default);
+        SizeBytes += SizeOf(result);
+        return result;
+    }
+
+    private static long SizeOf(CommandResult result) =>
+        result.Error is { } error ? Math.Max(0, error.Length - (2 * SmallBytes)) * 2 : Math.Max(0, result.Payload.Length - SmallBytes);
+}
