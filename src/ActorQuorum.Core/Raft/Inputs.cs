@@ -39,7 +39,7 @@ internal sealed record Applied(long Index) : RaftInput;
 internal sealed record Unreachable(MemberId Peer) : RaftInput;
 
 /// <summary>An operator wants this node to hand over its leadership (dissertation §3.10).</summary>
-/// <param name="Successor">The next leader, or none for the voter with the longest log.</param>
+/// <param name="Successor">The next leader, or none for the voter with the highest priority and the longest log.</param>
 internal sealed record HandOver(MemberId Successor) : RaftInput
 {
     /// <summary>Lets the node choose the next leader.</summary>

@@ -78,6 +78,9 @@ internal sealed record Heartbeat(
 
     /// <summary>The highest incarnation of the follower that the leader knows; zero if unknown.</summary>
     public ulong KnownIncarnation { get; init; }
+
+    /// <summary>The leader's own priority.</summary>
+    public int Priority { get; init; } = Candidacy.DefaultPriority;
 }
 
 /// <summary>Answers <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
@@ -87,8 +90,10 @@ internal sealed record HeartbeatReply(
 {
     public long Session { get; init; }
 
-    /// <summary>Only for the leader's log.</summary>
     public MemberTrouble Trouble { get; init; }
+
+    /// <summary>Null if the follower and the leader both have the default priority, or if the follower's release has none.</summary>
+    public Candidacy? Candidacy { get; init; }
 }
 
 /// <summary>Tells an up-to-date follower to start an election immediately (dissertation §3.10).</summary>

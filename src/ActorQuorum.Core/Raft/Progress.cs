@@ -74,6 +74,14 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public TimeSpan LastHeard { get; set; } = now;
 
+    /// <summary>The follower's last answer to a heartbeat; null before the first.</summary>
+    public HeartbeatReply? LastReply { get; set; }
+
+    /// <summary>The priority that the follower has stated, or -1 if it has not answered yet or is not fit to lead.</summary>
+    public int Priority => LastReply is { Trouble: MemberTrouble.None, Candidacy: null or { IsFit: true } } reply
+        ? reply.Candidacy?.Priority ?? Candidacy.DefaultPriority
+        : -1;
+
     /// <summary>
     /// When the leader began waiting for progress. It is reset when the match index advances, when entries are sent with none
     /// in flight, and when the leader sends an empty AppendEntries to check the follower's position.

@@ -110,6 +110,7 @@ internal sealed partial class RaftCore
             return;
         }
 
+        if (reply.IsPreVote && IsMember(reply.From)) _candidacy.RecordAnswer(reply.From, _now);
         var expectedRole = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
         if (Role != expectedRole || reply.RequestTerm != Term) return;
 
@@ -181,6 +182,7 @@ internal sealed partial class RaftCore
 
         _lastLeader = leader;
         _leaderLastHeard = _now;
+        _candidacy.LeaderHeard();
         ResetElectionDeadline();
     }
 

@@ -79,6 +79,7 @@ internal sealed partial class RaftCore
             Founding = Fingerprint,
             CommitTerm = commitIndex >= _log.BaseIndex ? _log.TermAt(commitIndex) : 0,
             KnownIncarnation = Math.Max(follower.Incarnation, _memberships.Latest.GetIncarnation(follower.Id)),
+            Priority = _options.Priority,
         });
     }
 
@@ -100,18 +101,25 @@ internal sealed partial class RaftCore
         // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log.
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
         if (heartbeat.Round != Heartbeat.CommitNotice) AnswerHeartbeat(heartbeat, heartbeat.Round);
+
+        // Dissertation §9.6: a pre-vote changes nothing, and every release answers it. A refusal proves the connection too.
+        if (_candidacy.TryBeginProbe(heartbeat, _now) && IsFitToLead) RequestVotes(isPreVote: true, isTransfer: false);
     }
+
+    private bool IsFitToLead => IsNodeFit && CanVote && CanCampaign;
 
     private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>
         Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,
             Trouble = Trouble,
+            Candidacy = _candidacy.Describe(heartbeat, IsFitToLead, _now),
         });
 
     private void OnHeartbeatReply(HeartbeatReply reply)
     {
         if (AcceptReply(reply, reply.CanVote, reply.Session) is not { } follower) return;
+        follower.LastReply = reply;
         follower.ConfirmRound(reply.Round);
         ConfirmReads();
         RetryAppend(follower);
@@ -177,6 +185,6 @@ internal sealed partial class RaftCore
     /// A follower's replies count for a quorum only if a log entry records its current data directory and the follower knows that this
     /// entry is committed. A follower therefore never helps commit the entry that gives it a vote.
     /// </summary>
-    private bool CountsForQuorum(Progress follower) =>
+    public bool CountsForQuorum(Progress follower) =>
         follower.CanVote && follower.Incarnation == _memberships.Latest.GetIncarnation(follower.Id);
 }

@@ -80,7 +80,7 @@ internal sealed partial class RaftCore
         ResetElectionDeadline();
 
         // Vote requests are not sent until the new term is durable. Starting another election before then would only burden a slow disk.
-        if (CanVote && IsStateDurable && CanCampaign) BeginPreVote();
-        else if (!CanVote || !CanCampaign) ForgetLeader();
+        if (!CanVote || !CanCampaign || _candidacy.SkipDeadline()) ForgetLeader();
+        else if (IsStateDurable) BeginPreVote();
     }
 }

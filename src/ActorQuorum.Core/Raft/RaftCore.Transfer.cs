@@ -21,19 +21,28 @@ internal sealed partial class RaftCore
         CheckTransfer();
     }
 
-    /// <summary>Returns the voter with the longest matching log among those that answer and count for quorums.</summary>
+    /// <summary>
+    /// Chooses among the voters that answer and count for quorums. The highest priority wins, and then the longest matching log.
+    /// </summary>
     private Progress? BestSuccessor(Membership membership, MemberId only = default)
     {
+        var usesPriorities = Array.Exists(_followers, follower => follower.LastReply?.Candidacy is not null);
         Progress? best = null;
         foreach (var follower in _followers)
         {
             if (!only.IsNone && follower.Id != only) continue;
             if (membership.Find(follower.Id) is not { IsVoter: true } || !CountsForQuorum(follower) || !IsReachable(follower)) continue;
-            if (best is null || follower.MatchIndex > best.MatchIndex) best = follower;
+            if (best is null || Rank(follower).CompareTo(Rank(best)) > 0) best = follower;
         }
 
         return best;
+
+        // A follower that is behind may not catch up before the transfer is cancelled, so its priority does not count.
+        (int, long) Rank(Progress follower) => (usesPriorities && KeepsUp(follower) ? follower.Priority : -1, follower.MatchIndex);
     }
+
+    private bool KeepsUp(Progress follower) =>
+        follower.MatchIndex >= CommitIndex || follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
     /// <summary>
     /// Hands over leadership if the disk hangs. Heartbeats never touch the disk, so this node would otherwise remain the leader while

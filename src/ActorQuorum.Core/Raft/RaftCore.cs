@@ -14,6 +14,7 @@ internal sealed partial class RaftCore
     private readonly RaftLog _log;
     private readonly SplitMix64 _random;
     private readonly MembershipHistory _memberships;
+    private readonly OwnCandidacy _candidacy;
     private readonly Effects _effects = new();
     private readonly List<RaftMessage> _outbox = [];
     private readonly List<RaftMessage> _onceDurable = [];
@@ -32,6 +33,7 @@ internal sealed partial class RaftCore
     {
         _options = options;
         _random = new(options.Seed);
+        _candidacy = new(options);
         _catchUp = new(options.CatchUpRateBytes);
         _log = new(durable.Entries, durable.Base);
         _state = durable.State;
@@ -70,6 +72,9 @@ internal sealed partial class RaftCore
 
     /// <summary>The index of the latest configuration; zero for the founding one.</summary>
     public long MembershipIndex => _memberships.LatestIndex;
+
+    /// <summary>Whether the rest of the node could do a leader's work. It affects only this member's <see cref="Candidacy"/>.</summary>
+    public bool IsNodeFit { get; set; } = true;
 
     public ICoreWatcher? Watcher { get; set; }
 

@@ -34,6 +34,9 @@ internal sealed record RaftOptions
     /// <summary>The minimum election timeout. The actual timeout is random, up to twice this value (Raft §5.2).</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>How much this member is preferred as the leader. With 0, it waits longer before it starts an election.</summary>
+    public int Priority { get; init; } = Candidacy.DefaultPriority;
+
     /// <summary>The seed for random election deadlines.</summary>
     public ulong Seed { get; init; }
 

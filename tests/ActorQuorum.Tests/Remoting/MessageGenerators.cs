@@ -48,12 +48,17 @@ internal static class MessageGenerators
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
              select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p) { Session = n }),
         Raft(from h in Head from a in Number from b in Number from n in Number from f in Founding
+             from p in Gen.Elements(0, 1, 100)
              select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)
              {
-                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f,
+                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p,
              }),
         Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberTrouble>())
-             select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p) { Session = n, Trouble = t }),
+             from c in Gen.Elements<Candidacy?>(null, new(0, false, []), new(100, true, [Header.To, new(ulong.MaxValue)]))
+             select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p)
+             {
+                 Session = n, Trouble = t, Candidacy = c,
+             }),
         Raft(from h in Head select new TimeoutNow(h.Group, Header.From, Header.To, h.Term, Header.Incarnation)),
         Raft(Introductions),
         Forwards.Select(forward => (PeerMessage)forward),

@@ -14,6 +14,8 @@ internal static class MessageText
             $"{m with { Entries = [] }} "
             + string.Join(' ', m.Entries.Select(e => $"{e.Index} {e.Term} {e.Kind} {Convert.ToHexString(e.Payload.Span)}")),
         Consensus { Message: Introduction m } => $"{m with { View = [] }} {string.Join(' ', m.View)}",
+        Consensus { Message: HeartbeatReply { Candidacy: { } c } m } =>
+            $"{m with { Candidacy = null }} {c.Priority} {c.IsFit} {string.Join(' ', c.Reaches)}",
         Forward m => $"{m with { Payload = default }} {Convert.ToHexString(m.Payload.Span)}",
         ForwardReply { Result: { } r } m =>
             $"{m with { Result = r with { Payload = default } }} {r.Error is null} {m.Detail is null} "

@@ -21,15 +21,11 @@ internal static partial class MessageEncoding
                 Group = group, Term = term, IsSuccess = m.IsSuccess, MatchIndex = (ulong)m.MatchIndex, HintIndex = (ulong)m.HintIndex,
                 HintTerm = (ulong)m.HintTerm, CanVote = m.CanVote, Session = (ulong)m.Session,
             },
-            Heartbeat m => new Wire.Heartbeat
-            {
-                Group = group, Term = term, CommitIndex = (ulong)m.CommitIndex, Round = (ulong)m.Round, Session = (ulong)m.Session,
-                Founding = m.Founding, CommitTerm = (ulong)m.CommitTerm, KnownIncarnation = m.KnownIncarnation,
-            },
+            Heartbeat m => ToWire(m),
             HeartbeatReply m => new Wire.HeartbeatReply
             {
                 Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
-                Trouble = (uint)m.Trouble,
+                Trouble = (uint)m.Trouble, Candidacy = m.Candidacy is { } candidacy ? ToWire(candidacy) : null,
             },
             RequestVote m => new Wire.RequestVote
             {
@@ -65,6 +61,22 @@ internal static partial class MessageEncoding
 
         return wire;
     }
+
+    private static Wire.Heartbeat ToWire(Heartbeat m)
+    {
+        var wire = new Wire.Heartbeat
+        {
+            Group = (uint)m.Group, Term = (ulong)m.Term, CommitIndex = (ulong)m.CommitIndex, Round = (ulong)m.Round,
+            Session = (ulong)m.Session, Founding = m.Founding, CommitTerm = (ulong)m.CommitTerm, KnownIncarnation = m.KnownIncarnation,
+        };
+        if (m.Priority != Candidacy.DefaultPriority) wire.Priority = (uint)m.Priority;
+        return wire;
+    }
+
+    private static Wire.Candidacy ToWire(Candidacy candidacy) => new()
+    {
+        Priority = (uint)candidacy.Priority, IsFit = candidacy.IsFit, Reaches = { candidacy.Reaches.Select(member => member.Value) },
+    };
 
     private static Wire.Introduction ToWire(Introduction introduction) => new()
     {
@@ -119,6 +131,7 @@ internal static partial class MessageEncoding
         Founding = m.Founding,
         CommitTerm = Number(m.CommitTerm),
         KnownIncarnation = m.KnownIncarnation,
+        Priority = m.HasPriority ? ToPriority(m.Priority) : Candidacy.DefaultPriority,
     };
 
     private static HeartbeatReply FromWire(Wire.HeartbeatReply m, in MessageHeader header) => new(
@@ -126,7 +139,17 @@ internal static partial class MessageEncoding
     {
         Session = Number(m.Session),
         Trouble = ToTrouble(m.Trouble),
+        Candidacy = m.Candidacy is { } candidacy ? FromWire(candidacy) : null,
     };
+
+    private static Candidacy FromWire(Wire.Candidacy m)
+    {
+        CheckCount(m.Reaches.Count);
+        return new(ToPriority(m.Priority), m.IsFit, [.. m.Reaches.Select(id => new MemberId(id))]);
+    }
+
+    /// <summary>Accepts a priority above this release's range, because a later release may allow it.</summary>
+    private static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
 
     /// <summary>Ignores a kind of trouble that only a later release knows.</summary>
     private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
