@@ -83,6 +83,10 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     internal Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
 
     /// <summary>Hands leadership over to the most up-to-date follower, if one can catch up in time.</summary>
+    /// <remarks>
+    /// Among followers that have caught up, the highest <see cref="ElectionOptions.Priority"/> wins. This node's own priority does not
+    /// bring the leadership back for at least 45 seconds.
+    /// </remarks>
     /// <param name="timeout">The maximum time to try.</param>
     /// <returns>Whether this node is no longer the leader.</returns>
     public Task<bool> HandOverAsync(TimeSpan timeout) => _instance.HandOverAsync(timeout);

@@ -82,6 +82,7 @@ internal sealed class NodeSetup(
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = options.Election.Heartbeat,
         ElectionTimeout = options.Election.Timeout,
+        Priority = options.Election.Priority,
         Seed = Seed,
         AppendSizeBytes = options.Limits.AppendSizeBytes,
         AppendWindow = options.Limits.AppendWindow,

@@ -11,6 +11,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
 {
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
+    private volatile bool _isStopping;
     private volatile int _mostMembers;
     private bool _wasMember;
     private volatile CoreStatus _core = CoreStatus.Initial;
@@ -51,6 +52,12 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     {
         get => _diskSpace;
         set => _diskSpace = value;
+    }
+
+    public bool IsStopping
+    {
+        get => _isStopping;
+        set => _isStopping = value;
     }
 
     public object? Origin { get; set; }

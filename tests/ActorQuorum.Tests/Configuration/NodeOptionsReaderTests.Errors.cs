@@ -34,6 +34,8 @@ public sealed partial class NodeOptionsReaderTests
     [InlineData("election.timeout = true", "election.timeout must be a duration such as 50ms, 7s or 2m, but is true.")]
     [InlineData("election.timeout = null", "election.timeout must be a duration such as 50ms, 7s or 2m, but is null.")]
     [InlineData("election.timeout = 1h", "election.timeout must be from 2ms to 5m, but is \"1h\".")]
+    [InlineData("election.priority = -1", "election.priority must be from 0 to 100, but is -1.")]
+    [InlineData("election.priority = 101", "election.priority must be from 0 to 100, but is 101.")]
     [InlineData("election.heartbeat = 0", "election.heartbeat must be from 1ms to 10s, but is 0.")]
     [InlineData(
         "storage.segment-size = 64 parsecs",

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Election.Priorities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
@@ -16,6 +17,8 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
+    private readonly NodeFitness _fitness = new(node);
+    private readonly PriorityHandOver _priorities = new(node, core);
     private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
     private bool _hasSnapshotArrived;
     private long _lastSentToApply;
@@ -29,6 +32,14 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         {
             case Received received: OnReceived(received); break;
             case Tick tick: OnTick(tick); break;
+            case HandOver handOver:
+                if (core.Role == Role.Leader) _fitness.Resign(_context.Now);
+                Step(handOver);
+                break;
+            case Unreachable unreachable:
+                _priorities.OnConnectionLost(unreachable.Peer);
+                Step(unreachable);
+                break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _context.Now); break;
@@ -57,6 +68,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         foreach (var change in effects.RoleChanges)
         {
             _roles.Write(change);
+            _priorities.OnRoleChange(change);
             node.Tally.RecordRoleChange(change);
             node.View.Announce(change);
         }
@@ -79,6 +91,11 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
             if (core.Role == Role.Leader && !node.Store.Processors.IsEmpty) _context.Node.Tell(new MemberAnswered(reply.From));
             _troubles.Report(reply.From, reply.Trouble);
         }
+        else if (input.Message is Heartbeat { Round: not Heartbeat.CommitNotice } heartbeat && heartbeat.Term >= core.Term)
+        {
+            core.IsNodeFit = _fitness.Check(core.CommitIndex, core.AppliedIndex, _context.Now);
+            _priorities.OnLeaderHeard(heartbeat, _context.Now);
+        }
 
         Step(input);
     }
@@ -87,6 +104,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     {
         _context.Clock.Tell(ClockMessage.ElectionTicked);
         Step(tick);
+        if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
     }

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.Configuration.Reading;
 
@@ -77,6 +78,7 @@ internal static class SettingsReader
             Protocol = ConstantElectionReader.ReadProtocol(section),
             Heartbeat = heartbeat,
             Timeout = timeout,
+            Priority = section.Count("priority", 0, Candidacy.MaxPriority),
             Constant = ConstantElectionReader.Read(section.Section("constant")),
         };
     }

@@ -58,11 +58,15 @@ internal sealed class NodeActors
 
     public void Survey(Action<ClusterSurvey> answer) => Context.Node.Tell(new SurveyMembers(answer));
 
-    /// <summary>Hands over leadership, by default to the follower with the most entries.</summary>
+    /// <summary>Hands over leadership, by default to the follower with the highest priority and the most entries.</summary>
     public void HandOver(MemberId successor = default) => Context.Election.Tell(new HandOver(successor));
 
-    /// <summary>Stops the timer, which would otherwise prevent the node and its log from being garbage-collected.</summary>
-    public void StopClock() => _timer.Dispose();
+    /// <summary>The first step of a shutdown. The timer would otherwise keep the node and its log from being garbage-collected.</summary>
+    public void StopClock()
+    {
+        View.IsStopping = true;
+        _timer.Dispose();
+    }
 
     /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>
     public void StopNode(ShutdownReason reason, Action stopped) => Context.Node.Tell(new StopNode(stopped, reason));

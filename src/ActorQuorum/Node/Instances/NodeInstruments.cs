@@ -46,6 +46,9 @@ internal sealed class NodeInstruments : IDisposable
         Counter("actorquorum.leader.changes", "{term}", "Terms in which this node learned of a leader.", () => tally.LeaderChanges);
         Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
         Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
+        Gauge(
+            "actorquorum.leader.priority", "{priority}", "The election.priority of this node.",
+            () => _actors().Setup.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
         Counter(

@@ -55,6 +55,7 @@ public sealed class NodeInstrumentsTests : IAsyncLifetime
         Value(leader, "actorquorum.proposals").ShouldBe(10);
         Value(leader, "actorquorum.requests.received").ShouldBe(11);
         Value(leader, "actorquorum.leader.self").ShouldBe(1);
+        Value(leader, "actorquorum.leader.priority").ShouldBe(1);
         Value(leader, "actorquorum.elections.won").ShouldBeGreaterThanOrEqualTo(1);
         Value(leader, "actorquorum.commits").ShouldBeGreaterThanOrEqualTo(11);
         Value(leader, "actorquorum.queries", "linearizable").ShouldBe(0);
