@@ -59,6 +59,7 @@ public sealed class SimulationRun
             : null;
         Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, node => limits(node with
         {
+            Election = node.Election with { Priority = options.Priorities?.Invoke(node.Name) ?? node.Election.Priority },
             Snapshot = snapshots ?? node.Snapshot,
             Compaction = _compaction ?? node.Compaction,
             Log = node.Log with { CheckInterval = checkInterval },

@@ -44,6 +44,9 @@ public sealed record SimulationOptions
     /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
     internal bool Upgrades { get; init; }
 
+    /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
+    internal Func<string, int>? Priorities { get; init; }
+
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 
