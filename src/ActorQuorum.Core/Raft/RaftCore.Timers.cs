@@ -80,7 +80,13 @@ internal sealed partial class RaftCore
         ResetElectionDeadline();
 
         // Vote requests are not sent until the new term is durable. Starting another election before then would only burden a slow disk.
-        if (!CanVote || !CanCampaign || _candidacy.SkipDeadline()) ForgetLeader();
-        else if (IsStateDurable) BeginPreVote();
+        if (CanVote && IsStateDurable && CanCampaign) BeginOrSkipElection();
+        else if (!CanVote || !CanCampaign) ForgetLeader();
+    }
+
+    private void BeginOrSkipElection()
+    {
+        if (_candidacy.SkipDeadline()) ForgetLeader();
+        else BeginPreVote();
     }
 }
