@@ -200,10 +200,10 @@ public sealed class PriorityTests
     }
 
     [Theory]
-    [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [InlineData(5)]
     public void After_random_faults_the_leadership_settles_at_the_highest_priority(ulong seed)
     {
         int[] priorities = [0, 1, 5, 5, 0, 9];
