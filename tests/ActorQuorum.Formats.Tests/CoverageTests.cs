@@ -50,6 +50,7 @@ public sealed class CoverageTests
         .. Enum.GetValues<EntryKind>().Select(kind => $"entry {kind}"),
         .. Enum.GetValues<CommandKind>().Except(s_neverLoggedByAq).Select(kind => $"command {kind}"),
         .. Enumerable.Range(0, 256).Where(IsCommandFormat).Select(format => $"command format {format}"),
+        "command format 4", "command format 5", "idempotency key",
     ];
 
     private static IEnumerable<string> Versions(string what, int newest) =>
@@ -86,6 +87,7 @@ public sealed class CoverageTests
             if (entry.Kind == EntryKind.Configuration) yield return $"membership {MembershipEncoding.ReadVersion(entry.Payload.Span)}";
             if (entry.Kind != EntryKind.Command) continue;
             yield return $"command format {entry.Payload.Span[0]}";
+            if (!WriteEnvelope.Open(entry.Payload, out _).Key.IsEmpty) yield return "idempotency key";
             yield return $"command {(CommandKind)entry.Payload.Span[1]}";
         }
     }

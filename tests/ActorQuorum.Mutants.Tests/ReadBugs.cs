@@ -23,10 +23,6 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Nodes = 3, Changes = true },
         new("read served before an entry of the leader's term is committed",
             new Edit(Reads, "if (_log.TermAt(CommitIndex) != Term) return;", "")),
-        new("command with an unknown outcome retried",
-            new Edit(Requests,
-                "if (request.IsQuery) pending.Defer(request); else pending.Fail(",
-                "if (request.Kind >= 0) pending.Defer(request); else pending.Fail(")),
         new Mutant("read confirmed by an older round",
             new Edit(Reads, "BroadcastHeartbeat(); _readRound = _round;", "_readRound = _round; BroadcastHeartbeat();"))
             with { Faults = ["Partition", "Pause", "Delay"] },

@@ -9,7 +9,6 @@ internal static class Shortcuts
     public static IReadOnlyDictionary<string, ulong> Seeds { get; } = new Dictionary<string, ulong>
     {
         ["acknowledgement of entries that were not verified"] = 43,
-        ["command with an unknown outcome retried"] = 4,
         ["commit index beyond the last matching entry"] = 67,
         ["configuration not rolled back with its entry"] = 12,
         ["constant election: epoch lost on restart"] = 6,

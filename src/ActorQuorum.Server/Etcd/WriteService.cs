@@ -18,7 +18,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
         // A node that has just started does not know the cluster's level yet.
-        if (node.Status.FeatureLevel < FeatureLevel.WriteSessions)
+        if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
             await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         var status = node.Status;
         return new() { Since = status.FeatureLevel < FeatureLevel.WriteSessions ? 0 : status.AppliedIndex };

@@ -15,10 +15,10 @@ internal static class FeatureLevel
     public const int LeaseTimes = 3;
 
     /// <summary>The first level with write sessions and idempotency keys.</summary>
-    public const int WriteSessions = 3;
+    public const int WriteSessions = 4;
 
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 3;
+    public const int Current = 4;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

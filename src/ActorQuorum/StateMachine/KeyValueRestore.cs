@@ -44,7 +44,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         if (level > supportedLevel)
             throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
         if ((level == FeatureLevel.Initial && format[0] >= KeyValueCapture.FormatWithGaps)
-            || (level < FeatureLevel.LeaseTimes && format[0] >= KeyValueCapture.FormatWithLeaseTimes))
+            || (level < FeatureLevel.LeaseTimes && format[0] >= KeyValueCapture.FormatWithLeaseTimes)
+            || (level < FeatureLevel.WriteSessions && format[0] >= KeyValueCapture.FormatWithWrites))
             throw source.Damaged($"the state has format {format[0]}, which feature level {level} does not have");
         var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands;
 
@@ -35,36 +36,32 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         (await CliAsync(endpoints, "get", "leaderless", "--timeout", "20s")).ShouldBe((0, "leaderless\n1", ""));
     }
 
-    [Fact]
-    public async Task The_outcome_of_a_write_to_a_silent_endpoint_is_unknown()
+    [Theory]
+    [InlineData("put k v")]
+    [InlineData("get k")]
+    public async Task A_request_to_a_silent_endpoint_has_no_effect(string command)
     {
         await using var silent = BrokenServer.Silent();
 
-        // The timeout must allow a busy machine to connect. After a connect timeout, the write would be known to have had no effect.
-        const string Timeout = "4s";
-        var write = await CliAsync(silent.Address, "put", "k", "v", "--timeout", Timeout);
-        write.ExitCode.ShouldBe(4);
-        write.Errors.ShouldMatch(
-            $@"^aq: outcome unknown: {silent.Address}: no answer in [\d.]+ s\. "
-            + @"The write may take effect, now or later: read the key before you retry\.$");
-        var read = await CliAsync(silent.Address, "get", "k", "--timeout", Timeout);
-        read.ExitCode.ShouldBe(3);
-        read.Errors.ShouldStartWith($"aq: no quorum: {silent.Address}: no answer in ");
+        var result = await CliAsync(silent.Address, [.. command.Split(' '), "--timeout", "1s"]);
+
+        result.ExitCode.ShouldBe(3);
+        result.Errors.ShouldStartWith($"aq: no quorum: {silent.Address}: no ");
     }
 
     [Fact]
-    public async Task A_write_is_not_retried_after_its_connection_was_closed()
+    public async Task A_write_whose_answers_are_all_lost_happens_once_and_has_an_unknown_outcome()
     {
-        // Both endpoints cut the connection, because on a busy machine the client may skip the first as too slow.
-        await using var one = BrokenServer.CuttingAfter(PutPath, _cluster.Nodes[0].ClientAddress);
-        await using var other = BrokenServer.CuttingAfter(PutPath, _cluster.Nodes[1].ClientAddress);
+        await using var proxy = BrokenServer.CuttingAfter(PutPath, _cluster.Nodes[0].ClientAddress);
 
-        var write = await CliAsync($"{one.Address},{other.Address}", "put", "cut", "after");
+        var write = await CliAsync(proxy.Address, "put", "cut", "after");
 
         write.ExitCode.ShouldBe(4, write.ToString());
-        write.Errors.ShouldStartWith($"aq: outcome unknown: {(one.Cuts > 0 ? one : other).Address}: ");
+        write.Errors.ShouldStartWith($"aq: outcome unknown: {proxy.Address}: ");
         write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you retry.");
-        (one.Cuts + other.Cuts).ShouldBe(1);
+        proxy.Cuts.ShouldBeGreaterThan(1);
+        (await _cluster.Nodes[0].RangeAsync(new() { Key = ByteString.CopyFromUtf8("cut") })).Kvs.Sum(pair => pair.Version)
+            .ShouldBeLessThanOrEqualTo(1);
     }
 
     [Fact]
@@ -80,7 +77,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
     }
 
     [Fact]
-    public async Task Only_read_only_transactions_are_retried()
+    public async Task A_transaction_is_retried_at_the_next_endpoint_and_happens_once()
     {
         await using var one = BrokenServer.CuttingAfter("/etcdserverpb.KV/Txn", _cluster.Nodes[0].ClientAddress);
         await using var other = BrokenServer.CuttingAfter("/etcdserverpb.KV/Txn", _cluster.Nodes[1].ClientAddress);
@@ -88,7 +85,8 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         using var folder = new ScratchFolder();
 
         (await CliAsync(endpoints, "txn", folder.Write("read.txt", "\nget nothing\n"))).ShouldBe((0, "SUCCESS\n", ""));
-        (await CliAsync(endpoints, "txn", folder.Write("write.txt", "\nput cut-txn 1\n"))).ExitCode.ShouldBe(4);
+        (await CliAsync(endpoints, "txn", folder.Write("write.txt", "\nput cut-txn 1\n"))).ExitCode.ShouldBe(0);
+        (await _cluster.Nodes[0].RangeAsync(new() { Key = ByteString.CopyFromUtf8("cut-txn") })).Kvs.Single().Version.ShouldBe(1);
     }
 
     [Fact]

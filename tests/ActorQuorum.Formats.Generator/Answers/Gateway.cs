@@ -16,6 +16,9 @@ internal sealed class Gateway(string address) : IDisposable
 
     public string? Token { get; set; }
 
+    /// <summary>A header for all further requests, or null.</summary>
+    public (string Name, string Value)? Header { get; set; }
+
     public static long Number(JsonNode? node) => node is null ? 0 : long.Parse(node.ToString(), CultureInfo.InvariantCulture);
 
     public static byte[] Bytes(JsonNode? node) => Convert.FromBase64String(node?.ToString() ?? "");
@@ -57,6 +60,7 @@ internal sealed class Gateway(string address) : IDisposable
             Content = new StringContent(JsonSerializer.Serialize(request ?? new { }), Encoding.UTF8, "application/json"),
         };
         if (Token is not null) message.Headers.TryAddWithoutValidation("Authorization", Token);
+        if (Header is var (name, value)) message.Headers.TryAddWithoutValidation(name, value);
         return await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
     }
 

@@ -7,15 +7,15 @@ namespace ActorQuorum.Server.Tests.Clients;
 public sealed class ClientErrorTests
 {
     [Fact]
-    public async Task The_outcome_of_a_write_is_unknown_if_a_new_connection_loses_all_responses()
+    public async Task The_outcome_of_a_write_is_unknown_if_the_connection_to_a_server_without_sessions_breaks()
     {
         await using var rig = await ServerRig.OpenAsync();
         await using var proxy = new HangingServer(rig.Server.Address);
-        proxy.DropResponses();
+        rig.Node.BlocksRequests = true;
         using var client = Connect(proxy.Address);
 
         var put = client.Store.PutAsync("a", "1");
-        await Eventually.ShouldBeAsync(() => rig.Node.Status.Revision == 2, "the write has taken effect");
+        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the write has arrived");
         await proxy.StopAsync();
 
         (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.OutcomeUnknown);

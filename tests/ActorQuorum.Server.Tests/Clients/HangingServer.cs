@@ -11,7 +11,6 @@ internal sealed class HangingServer : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _accepting;
     private volatile bool _hangs;
-    private volatile bool _dropsResponses;
 
     public HangingServer(string server)
     {
@@ -23,9 +22,6 @@ internal sealed class HangingServer : IAsyncDisposable
     public string Address => $"{_listener.LocalEndpoint}";
 
     public void Hang() => _hangs = true;
-
-    /// <summary>Forwards only the data from the client.</summary>
-    public void DropResponses() => _dropsResponses = true;
 
     /// <summary>Closes all connections.</summary>
     public Task StopAsync() => _stop.CancelAsync();
@@ -58,15 +54,15 @@ internal sealed class HangingServer : IAsyncDisposable
         {
             await server.ConnectAsync(_server, _stop.Token);
             await Task.WhenAny(
-                CopyAsync(client.GetStream(), server.GetStream(), isResponse: false),
-                CopyAsync(server.GetStream(), client.GetStream(), isResponse: true));
+                CopyAsync(client.GetStream(), server.GetStream()),
+                CopyAsync(server.GetStream(), client.GetStream()));
         }
     }
 
-    private async Task CopyAsync(NetworkStream from, NetworkStream to, bool isResponse)
+    private async Task CopyAsync(NetworkStream from, NetworkStream to)
     {
         var buffer = new byte[16 * 1024];
         while (await from.ReadAsync(buffer, _stop.Token) is > 0 and var count)
-            if (!_hangs && !(isResponse && _dropsResponses)) await to.WriteAsync(buffer.AsMemory(0, count), _stop.Token);
+            if (!_hangs) await to.WriteAsync(buffer.AsMemory(0, count), _stop.Token);
     }
 }

@@ -40,7 +40,8 @@ internal sealed class JsonClient(string address, SslClientAuthenticationOptions?
 
         if (header is not null)
         {
-            request.Headers.Add(header, "true");
+            var parts = header.Split(": ");
+            request.Headers.Add(parts[0], parts.ElementAtOrDefault(1) ?? "true");
         }
 
         request.Headers.Host = host;

@@ -8,7 +8,10 @@ public sealed class AutomaticCompactionTests
 {
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
 
-    private readonly SimulatedCluster _cluster = new(3, seed: 15, node => node with { Compaction = new() { MaxAge = s_maxAge } });
+    private readonly SimulatedCluster _cluster = new(3, seed: 15, node => node with
+    {
+        Compaction = new() { MaxAge = s_maxAge }, Limits = node.Limits with { WriteSessionTime = s_maxAge },
+    });
 
     [Fact]
     public void Old_revisions_are_compacted_and_an_idle_cluster_writes_nothing()

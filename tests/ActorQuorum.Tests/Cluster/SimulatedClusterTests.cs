@@ -1,4 +1,6 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 
@@ -155,9 +157,9 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
-    public void A_lost_connection_to_the_leader_leaves_a_forwarded_write_with_an_unknown_outcome()
+    public void Without_write_sessions_a_lost_connection_to_the_leader_leaves_a_forwarded_write_with_an_unknown_outcome()
     {
-        var cluster = new SimulatedCluster(3, seed: 9);
+        var cluster = new SimulatedCluster(CommandSet.Current with { SupportedLevel = FeatureLevel.WriteSessions - 1 }, 3, seed: 9);
         var leader = cluster.RunUntilLeader();
         cluster.RunUntilConverged();
         var follower = cluster.Nodes.First(node => node != leader);

@@ -179,6 +179,7 @@ internal static class SimulateCommand
             + $"{coverage.Faults} faults, {coverage.CrashesMidWrite} crashes mid-write, {coverage.PartitionsHealed} network faults healed, "
             + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} damaged logs refused, "
             + $"{coverage.Resets} resets, {coverage.OldCopies} old copies, {coverage.Restores} restores, {coverage.HungDisks} hung disks, "
+            + $"{coverage.RepeatedWrites} repeated writes, "
             + $"{coverage.LateAcknowledgements} late disk acknowledgements, {coverage.UnneededSnapshots} unneeded snapshots, "
             + $"{coverage.StaleLeaseDecisions} lease decisions of an earlier term, "
             + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations answered by them, "
