@@ -27,6 +27,9 @@ public sealed class MetricTests(RunningNodes nodes)
     {
         using var probe = new RouteProbe(address);
         (await probe.IsServedAsync("route gRPC /etcdserverpb.Maintenance/Status")).ShouldBeTrue();
+
+        // This call fails, which gives the label a second kind of value.
+        (await probe.IsServedAsync("route gRPC /etcdserverpb.KV/Range")).ShouldBeTrue();
         string[] items = [];
 
         // A call is counted after its response is sent.
@@ -34,7 +37,8 @@ public sealed class MetricTests(RunningNodes nodes)
             async () =>
             {
                 items = [.. PrometheusItems.List(await probe.GetAsync("/metrics"))];
-                return items.Contains("metric actorquorum_server_requests_total {api=grpc}");
+                return items.Contains("metric actorquorum_server_requests_total {api=grpc}")
+                    && items.Contains("metric actorquorum_server_requests_total {code}");
             },
             $"{address} counts a gRPC call in actorquorum_server_requests_total");
         return items;

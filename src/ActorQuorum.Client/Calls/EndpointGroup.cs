@@ -117,6 +117,26 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         return endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
+    /// <summary>Whether a node is not ready for requests, while another one is.</summary>
+    public async Task<bool> HasBetterThanAsync(Endpoint endpoint, TimeSpan timeLeft)
+    {
+        if (await IsReadyAsync(endpoint).ConfigureAwait(false)) return false;
+        var others = await Task.WhenAll(endpoints.Where(other => other != endpoint).Select(IsReadyAsync)).ConfigureAwait(false);
+        return others.Contains(true);
+
+        async Task<bool> IsReadyAsync(Endpoint node)
+        {
+            try
+            {
+                return (await ProbeAsync(node, timeLeft, useLongTimeout: false, default).ConfigureAwait(false)).Result == ProbeResult.Ready;
+            }
+            catch (ObjectDisposedException)
+            {
+                return false;
+            }
+        }
+    }
+
     /// <summary>Checks that a node is responsive, because a paused node accepts calls but never responds.</summary>
     public async Task EnsureResponsiveAsync(Endpoint endpoint, TimeSpan timeLeft, CancellationToken cancellationToken)
     {

@@ -16,8 +16,8 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A shorter time is not split between two attempts.</summary>
-    private static readonly TimeSpan s_minSplitTime = TimeSpan.FromSeconds(4);
+    /// <summary>How often the node of an unanswered attempt is checked.</summary>
+    private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a cluster without sessions is not asked again. It may be in the middle of an upgrade.</summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
@@ -65,8 +65,21 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     }
 
     /// <summary>Whether only the state machine gives this error. It would have given the result of an earlier attempt instead.</summary>
-    private static bool IsFinal(CallFailedException e) => e.Failure == CallFailure.Refused
-        && e.Status?.StatusCode is StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted;
+    private static bool IsFinal(CallFailedException e) => e.Failure == CallFailure.Refused && e.Status?.StatusCode switch
+    {
+        StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
+        StatusCode.FailedPrecondition => e.Message != NeedsUpgrade,
+        _ => e.Message == "etcdserver: key not found",
+    };
+
+    /// <summary>
+    /// Whether the server lacks a method. A program that hosts an older release passes the path to its own routes, which can give any
+    /// answer.
+    /// </summary>
+    private static bool IsUnknownMethod(CallFailedException e) => e.Status?.StatusCode == StatusCode.Unimplemented
+        || e.Message.Contains("Bad gRPC response. HTTP status code: 4", StringComparison.Ordinal)
+        || e.Message.Contains("Bad gRPC response. HTTP status code: 3", StringComparison.Ordinal)
+        || e.Message.Contains("Bad gRPC response. Invalid content-type", StringComparison.Ordinal);
 
     private async Task<T> RepeatAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
@@ -76,9 +89,11 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         {
             try
             {
-                // Leave time for another node, in case this one hangs.
-                var time = deadline.Remaining is var left && left > s_minSplitTime && endpoints.Endpoints.Count > 1 ? left / 2 : left;
-                return await endpoints.CallAsync(start, isWrite: true, time, cancellationToken).ConfigureAwait(false);
+                return await AttemptAsync(start, deadline, cancellationToken).ConfigureAwait(false);
+            }
+            catch (ObjectDisposedException) when (unanswered is not null)
+            {
+                throw unanswered;
             }
             catch (CallFailedException e) when (e.Message == EtcdErrors.SessionExpired)
             {
@@ -106,6 +121,34 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         }
     }
 
+    /// <summary>Abandons the attempt if its node hangs or has lost its leader, but only if another node can do better.</summary>
+    private async Task<T> AttemptAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
+    {
+        if (endpoints.Endpoints.Count == 1)
+            return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).ConfigureAwait(false);
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Endpoint? used = null;
+        var call = endpoints.CallAsync((node, options) => start(used = node, options), isWrite: true, deadline.Remaining, abandon.Token);
+        while (!call.IsCompleted)
+        {
+            await ((Task)call).WaitAsync(s_checkPeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (call.IsCompleted || used is not { } node) continue;
+            var check = endpoints.HasBetterThanAsync(node, deadline.Remaining);
+            if (await Task.WhenAny(call, check).ConfigureAwait(false) == check && await check.ConfigureAwait(false))
+                await abandon.CancelAsync().ConfigureAwait(false);
+        }
+
+        try
+        {
+            return await call.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader", e) { Address = used?.Address };
+        }
+    }
+
     /// <summary>Returns null if the cluster has no write sessions.</summary>
     private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
     {
@@ -121,7 +164,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             if (opened.Since > 0 && new WriteSession(opened.Since) is var session)
                 return Interlocked.CompareExchange(ref _session, session, null) ?? session;
         }
-        catch (CallFailedException e) when (e.Status?.StatusCode == StatusCode.Unimplemented)
+        catch (CallFailedException e) when (IsUnknownMethod(e))
         {
             // The server is etcd, or an older release.
         }

@@ -28,7 +28,7 @@ internal sealed class HostedApi : IDisposable
     private static readonly FileDescriptor[] s_services =
     [
         ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor,
-        SoloReflection.Descriptor, OverviewReflection.Descriptor,
+        SoloReflection.Descriptor, OverviewReflection.Descriptor, WriteServiceReflection.Descriptor,
     ];
 
     // How long calls in progress may continue at shutdown. Without this limit, Kestrel would wait much longer for open watches.

@@ -107,10 +107,13 @@ internal sealed class PendingRequests(NodeSetup node)
     }
 
     /// <summary>Keeps the leader's result until this node has applied the command. A large one is charged to the memory budget.</summary>
-    public void KeepResult(Request request, CommandResult result) => request.Result =
-        result.Payload.Length <= MemoryBudget.SmallBytes || node.Memory.TryTake(result.Payload.Length)
+    public void KeepResult(Request request, CommandResult result)
+    {
+        if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
+        request.Result = result.Payload.Length <= MemoryBudget.SmallBytes || node.Memory.TryTake(result.Payload.Length)
             ? result
             : Refusal.AnswerLost.At(result.Revision);
+    }
 
     /// <summary>Returns false if the request has already completed.</summary>
     public bool Remove(Request request)

@@ -147,7 +147,7 @@ internal sealed partial class KeyValueStore
         }
 
         if (envelope.IsEmpty) return Execute(index, kind, request, caller);
-        var (attempt, stranger) = (WriteAttempt.Create(envelope, caller, kind, request.Span), AccessRules.CheckUser(_auth, caller));
+        var (attempt, stranger) = (WriteAttempt.Create(envelope, caller, kind, request), AccessRules.CheckUser(_auth, caller));
         if (_writes.Find(attempt, isAuthenticated: stranger is null) is { } earlier) return earlier;
 
         // These two errors are not remembered: the sender logs in, or opens a new session, and tries again.
@@ -162,7 +162,7 @@ internal sealed partial class KeyValueStore
     public CommandResult? FindEarlierResult(ReadOnlyMemory<byte> command) =>
         WriteEnvelope.Open(command, out _) is { IsEmpty: false } envelope
         && Command.TryDecode(command, out var kind, out var request, out var caller)
-            ? _writes.Find(WriteAttempt.Create(envelope, caller, kind, request.Span), AccessRules.CheckUser(_auth, caller) is null)
+            ? _writes.Find(WriteAttempt.Create(envelope, caller, kind, request), AccessRules.CheckUser(_auth, caller) is null)
             : null;
 
     private CommandResult? Remember(CommandResult? result)

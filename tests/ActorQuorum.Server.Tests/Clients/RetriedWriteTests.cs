@@ -76,6 +76,42 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_kept_error_ends_the_retries()
+    {
+        await _client.Leases.GrantAsync(TimeSpan.FromHours(1), id: 7).InTime();
+        _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);
+
+        (await GetErrorAsync(_client.Leases.GrantAsync(TimeSpan.FromHours(1), id: 7))).Error.ShouldBe(QuorumError.Refused);
+    }
+
+    [Fact]
+    public async Task A_write_has_an_unknown_outcome_if_its_client_is_disposed()
+    {
+        var (applied, disposed) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);
+        _lossy.BeforeError = () => applied.TrySetResult() ? disposed.Task : Task.CompletedTask;
+        var put = _client.Store.PutAsync("a", "1");
+        await applied.Task.InTime();
+
+        _client.Dispose();
+        disposed.SetResult();
+
+        (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.OutcomeUnknown);
+    }
+
+    [Fact]
+    public async Task A_write_moves_to_another_endpoint_if_its_node_hangs_after_applying_it()
+    {
+        await using HangingServer one = new(_server.Address), other = new(_server.Address);
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [one.Address, other.Address], RequestTimeout = Eventually.Deadline });
+        _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);
+        _lossy.BeforeError = () => Task.Run(one.Hang);
+
+        (await client.Store.PutAsync("a", "1").InTime(), Node.Status.Revision).ShouldBe((2, 2));
+    }
+
+    [Fact]
     public async Task A_large_result_that_was_lost_is_not_reported_as_a_refusal()
     {
         _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);

@@ -29,6 +29,7 @@ public sealed class MapActorQuorumTests
             services: services => services.AddHealthChecks());
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
         (await program.Grpc.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+        (await program.Grpc.CallAsync("/actorquorum.v1.Writes/OpenSession", new OpenSessionRequest())).Code.ShouldBe(0);
         var range = await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""");
         (range.Status, range.Body.Contains("\"value\":\"dg==\"", StringComparison.Ordinal)).ShouldBe((200, true), range.Body);
         (await program.Json.GetAsync("/version")).Body.ShouldContain("etcdserver");

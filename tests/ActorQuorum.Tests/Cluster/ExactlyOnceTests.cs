@@ -48,6 +48,19 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
+    public void The_late_answer_of_a_former_leader_counts()
+    {
+        _cluster.Delay(message => message.Kind == "ForwardReply" ? TimeSpan.FromSeconds(2) : TimeSpan.Zero);
+        var put = _cluster.Put(_follower, "a", "1");
+        _cluster.RunFor(TimeSpan.FromSeconds(0.1));
+        _cluster.Drop(message => message.Kind == "Forward" || (message.From == _follower.Name && message.Kind == "RequestVote"));
+
+        _cluster.Pause(_leader, TimeSpan.FromSeconds(10));
+
+        (Finish(put).Result?.Revision, _cluster.Leader == _leader).ShouldBe((2, false));
+    }
+
+    [Fact]
     public void A_deposed_leader_sends_its_own_write_to_the_new_one()
     {
         _cluster.Isolate(_leader);

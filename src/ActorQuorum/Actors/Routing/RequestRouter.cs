@@ -60,7 +60,11 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     public void OnReply(MemberId from, ForwardReply reply)
     {
         node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
-        if (pending.Find(reply.RequestId) is not { Stage: RequestStage.Forwarded } request || request.SentTo != from) return;
+        if (pending.Find(reply.RequestId) is not { Result: null } request) return;
+
+        // A former leader's result is as good as the next one's, and may be too large for the next one to have kept it.
+        var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
+        if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
         if (reply.Error is not { } error) AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
@@ -100,7 +104,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
-            if (wait.Result is { } result) Complete(request, result, wait.Index);
+            if (wait.Result is { } result) Complete(request, request.Result ?? result, wait.Index);
             else if (request.Stage == RequestStage.InStorage) Answer(request);
         }
         else if (request.Stage == RequestStage.InCore)

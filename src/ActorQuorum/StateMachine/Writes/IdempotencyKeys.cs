@@ -4,6 +4,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.StateMachine.Writes;
@@ -13,15 +14,17 @@ namespace ActorQuorum.StateMachine.Writes;
 /// <param name="Fingerprint">A checksum of the request, which reveals a key that is used for two different writes.</param>
 internal readonly record struct KeyedWrite(UInt128 Key, uint Fingerprint)
 {
-    public static KeyedWrite Create(string owner, ReadOnlySpan<byte> key, CommandKind kind, ReadOnlySpan<byte> request)
+    public static KeyedWrite Create(string owner, ReadOnlySpan<byte> key, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
 
         // UTF-8 never contains the byte 0xff, so two different pairs never give the same input.
         SHA256.HashData([.. Encoding.UTF8.GetBytes(owner), 0xff, .. key], hash);
 
-        // The server chooses a new lease id for each attempt of a grant.
-        var fingerprint = Crc32C.Append((uint)kind, kind == CommandKind.LeaseGrant ? [] : request);
+        // The server chooses a new lease id for each attempt of a grant, so only the time to live counts.
+        var fingerprint = kind == CommandKind.LeaseGrant && LeaseFields.Read(request, out var lease) is null
+            ? (uint)lease.GrantedTtlSeconds
+            : Crc32C.Append((uint)kind, request.Span);
         return new(BinaryPrimitives.ReadUInt128LittleEndian(hash), fingerprint);
     }
 }

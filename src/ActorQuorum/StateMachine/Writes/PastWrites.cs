@@ -9,7 +9,7 @@ namespace ActorQuorum.StateMachine.Writes;
 /// <summary>One attempt of a write that has a number, a key or both.</summary>
 internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, KeyedWrite? Keyed)
 {
-    public static WriteAttempt Create(in WriteEnvelope envelope, in Caller caller, CommandKind kind, ReadOnlySpan<byte> request)
+    public static WriteAttempt Create(in WriteEnvelope envelope, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         var owner = caller.User ?? "";
         return new(owner, envelope.Number, envelope.Key.IsEmpty ? null : KeyedWrite.Create(owner, envelope.Key.Span, kind, request));
