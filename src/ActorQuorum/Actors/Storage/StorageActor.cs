@@ -73,7 +73,7 @@ internal sealed class StorageActor : TurnActor
         }
 
         _snapshots.TakeIfDue();
-        _context.IsStorageBusy = _unmarkedSince is not null || space != DiskSpace.Enough || view.State.IsFreeing;
+        _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing;
     }
 
     private void Persist(PersistWork work)

@@ -62,8 +62,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     /// <summary>Still admits deletes, compactions and the like. If a compaction will end the shortage, other commands wait.</summary>
     public Hold? Admit(Request request)
     {
-        if (request.Kind != RequestKind.Command || !context.IsLeading || (HasRoom && !IsMemoryLow)) return null;
+        if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
+        if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
+        if (HasRoom && !IsMemoryLow) return null;
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return null;
         var reason = disk != DiskSpace.Enough

@@ -25,6 +25,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The free space as last measured. Null if it was never measured. Any thread can read it.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
 
+    /// <summary>Whether less than twice the reserve was free at the last measurement. Any thread can read it.</summary>
+    public bool IsNearReserve => FreeBytes < 2 * reserveBytes;
+
     public DiskSpace Measure()
     {
         if (_measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period) return _space;

@@ -1,0 +1,53 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Stops Akka.Persistence before the store is full, so that a growing journal leaves room for leases and locks.</summary>
+internal static class PersistenceQuota
+{
+    /// <summary>The share of <c>storage.quota</c> that live data may reach. Early compaction needs some room below its own 75 %.</summary>
+    public const int SharePercent = 70;
+
+    /// <summary>The prefix of all keys of Akka.Persistence.</summary>
+    public static ReadOnlySpan<byte> KeyRoot => "akka-persistence/"u8;
+
+    /// <summary>Refuses a command that adds data below <see cref="KeyRoot"/>. It is decoded only while space is short.</summary>
+    public static Hold? Admit(ReadOnlyMemory<byte> command, PublishedState state, bool isDiskLow)
+    {
+        var index = state.View.Index;
+        var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
+        if ((liveBytes < limitBytes && !isDiskLow) || !Grows(command, index)) return null;
+        var reason = isDiskLow
+            ? "the leader's disk has less than twice storage.reserve free, which is kept for leases and locks"
+            : $"the store has {liveBytes} bytes of live data, and the quota above {limitBytes} is kept for leases and locks";
+        return new(QuorumError.NoSpace, reason, CanWait: false);
+    }
+
+    private static bool Grows(ReadOnlyMemory<byte> command, KeyIndexRoot index) =>
+        Command.TryDecode(command, out var kind, out var request) && request.Span.IndexOf(KeyRoot) >= 0 && kind switch
+        {
+            CommandKind.Put => PutGrows(request, index),
+            CommandKind.Txn => TxnFields.Read(request, out var txn) is null && (Grows(txn.Success, index) || Grows(txn.Failure, index)),
+            _ => false,
+        };
+
+    private static bool Grows(ReadOnlySpan<TxnOperation> operations, KeyIndexRoot index)
+    {
+        foreach (ref readonly var operation in operations)
+        {
+            if (operation.Kind == TxnOperationKind.Put && PutGrows(operation.Request, index)) return true;
+            if (operation.Nested is { } nested && (Grows(nested.Success, index) || Grows(nested.Failure, index))) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>A put that shortens a value passes, because the journal deletes part of an atomic write in this way.</summary>
+    private static bool PutGrows(ReadOnlyMemory<byte> request, KeyIndexRoot index) =>
+        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(KeyRoot)
+        && !(index.TryFind(put.Key.Span, out var found) && put.Value.Length < found.Newest.Value.Length);
+}
