@@ -1,0 +1,45 @@
+using Akka.Configuration;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Access;
+
+/// <summary>Reads and checks the settings of one plugin. Missing settings come from persistence.conf.</summary>
+internal sealed class PluginSettings(Config config, string section)
+{
+    public const string DefaultIdentifier = "actorquorum";
+    public const string JournalSection = "akka.persistence.journal";
+    public const string SnapshotSection = "akka.persistence.snapshot-store";
+    public const string QuerySection = "akka.persistence.query.journal";
+    public const string NameRule = "use 1 to 64 letters, digits, dots, hyphens and underscores";
+
+    private const int MaxNameLength = 64;
+    private const int MinBytes = 1 << 10;
+    private const int MaxBytes = 63 << 20;
+
+    private readonly Config _config = config.WithFallback(GetDefaults(DefaultIdentifier).GetConfig($"{section}.{DefaultIdentifier}"));
+
+    public string KeyPrefix =>
+        _config.GetString("key-prefix") is { } prefix && IsName(prefix) ? prefix : throw Invalid("key-prefix", NameRule);
+
+    public string WritePlugin => _config.GetString("write-plugin");
+
+    public TimeSpan AbandonedAfter => _config.GetTimeSpan("abandoned-after") is { TotalMilliseconds: >= 100, TotalDays: <= 1 } time
+        ? time
+        : throw Invalid("abandoned-after", "use a time from 100ms to 1d");
+
+    public static bool IsName(string text) =>
+        text.Length is > 0 and <= MaxNameLength && text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
+
+    /// <summary>Returns the default settings of the three plugins with this identifier.</summary>
+    public static Config GetDefaults(string identifier)
+    {
+        using var reader = new StreamReader(typeof(PluginSettings).Assembly.GetManifestResourceStream("persistence.conf")!);
+        return ConfigurationFactory.ParseString(reader.ReadToEnd().Replace(DefaultIdentifier, identifier, StringComparison.Ordinal));
+    }
+
+    public int GetSize(string key) => _config.GetByteSize(key) is long size and >= MinBytes and <= MaxBytes
+        ? (int)size
+        : throw Invalid(key, "use a size from 1KiB to 63MiB");
+
+    private ConfigurationException Invalid(string key, string remedy) =>
+        new($"The setting {key} = '{_config.GetString(key)}' of an ActorQuorum plugin in {section} is invalid: {remedy}.");
+}

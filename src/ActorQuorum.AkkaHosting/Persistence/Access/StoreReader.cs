@@ -1,0 +1,120 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Access;
+
+/// <summary>Reads keys linearizably, one at a time or in pages.</summary>
+/// <param name="store">The store.</param>
+/// <param name="waitsForQuorum">Whether a read is repeated until it is cancelled while the cluster cannot answer.</param>
+internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false)
+{
+    /// <summary>A node answers a read of up to this many keys without starting a thread.</summary>
+    private const int MaxPageKeys = 256;
+
+    /// <summary>The number of keys in a page follows the size of the values, to aim at this size.</summary>
+    private const int PageBytes = 192 << 10;
+
+    private const int MaxPageGrowth = 8;
+
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
+
+    public static RangeRequest Request(KeyInterval keys, int limit) =>
+        new() { Key = Txn.Wrap(keys.Start), RangeEnd = Txn.Wrap(keys.RangeEnd), Limit = limit };
+
+    public static bool IsTemporary(QuorumException failure) =>
+        failure.Error is QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable or QuorumError.Overloaded;
+
+    public async Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await store.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+            }
+            catch (QuorumException e) when (waitsForQuorum && IsTemporary(e))
+            {
+                await Task.Delay(s_retryPause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async Task<(KeyValue? Entry, long Revision)> GetAsync(ByteString key, CancellationToken cancellationToken)
+    {
+        var (response, revision) = await RangeAsync(new() { Key = key }, cancellationToken).ConfigureAwait(false);
+        return (response.Kvs is [var entry] ? entry : null, revision);
+    }
+
+    /// <summary>Reads the newest state of a range in pages. Each page is requested while the caller handles the previous one.</summary>
+    public async IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
+        KeyInterval keys, int firstPageKeys, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var pending = ReadPageAsync(keys, firstPageKeys, cancellationToken);
+        while (pending is not null)
+        {
+            var page = await pending.ConfigureAwait(false);
+            if (page.Kvs.Count == 0) yield break;
+            pending = null;
+            if (page.More)
+            {
+                var averageBytes = page.Kvs.Sum(entry => (long)entry.Key.Length + entry.Value.Length) / page.Kvs.Count;
+                var limit = (int)Math.Clamp(PageBytes / averageBytes, 1, Math.Min(MaxPageKeys, page.Kvs.Count * MaxPageGrowth));
+                pending = ReadPageAsync(keys with { Start = PersistenceKeys.After(page.Kvs[^1].Key).Memory }, limit, cancellationToken);
+
+                // The caller may stop before it needs this page.
+                _ = pending.ContinueWith(
+                    static task => task.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            }
+
+            yield return page.Kvs;
+        }
+    }
+
+    /// <summary>Waits until a key may have changed after a revision. The caller must then read again.</summary>
+    public async Task WaitForChangeAsync(KeyInterval keys, long revision, CancellationToken cancellationToken)
+    {
+        await foreach (var _ in WatchAsync(keys, revision, cancellationToken).ConfigureAwait(false)) return;
+    }
+
+    /// <summary>Returns the changes after a revision. The sequence ends if changes were compacted or the cluster cannot answer.</summary>
+    public async IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long revision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await using var changes = store.WatchAsync(keys, revision + 1, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        while (await MoveNextAsync(changes, cancellationToken).ConfigureAwait(false)) yield return changes.Current;
+    }
+
+    private static async Task<bool> MoveNextAsync(IAsyncEnumerator<StoreChanges> changes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await changes.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (CompactedException)
+        {
+            return false;
+        }
+        catch (QuorumException e) when (IsTemporary(e))
+        {
+            await Task.Delay(s_retryPause, cancellationToken).ConfigureAwait(false);
+            return false;
+        }
+    }
+
+    private async Task<RangeResponse> ReadPageAsync(KeyInterval keys, int limit, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await RangeAsync(Request(keys, limit), cancellationToken).ConfigureAwait(false)).Response;
+        }
+        catch (QuorumException e) when (limit > 1 && e.Error is QuorumError.Refused or QuorumError.Overloaded)
+        {
+            // If large values follow small ones, the page can exceed the node's memory budget for responses.
+            return (await RangeAsync(Request(keys, 1), cancellationToken).ConfigureAwait(false)).Response;
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Journal;
+
+/// <summary>The journal plugin. HOCON names this class.</summary>
+internal sealed class QuorumJournal : AsyncWriteJournal
+{
+    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
+
+    /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
+    private readonly Lazy<Parts> _parts;
+
+    public QuorumJournal(Config config) => _parts = new(() => CreateParts(config), LazyThreadSafetyMode.PublicationOnly);
+
+    public override async Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A restarted actor must see the writes that its predecessor left in progress.
+            await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
+            var (highest, _) =
+                await _parts.Value.Reader.ReadHighestAsync(KeyName.Of(persistenceId), cancellationToken).ConfigureAwait(false);
+            return highest;
+        }
+        catch (QuorumException e)
+        {
+            throw StoreFailure.Explain(e, "read the highest sequence number", persistenceId);
+        }
+    }
+
+    public override async Task ReplayMessagesAsync(
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max,
+        Action<IPersistentRepresentation> recoveryCallback)
+    {
+        if (max <= 0) return;
+        try
+        {
+            var pages = _parts.Value.Reader.ReadAsync(KeyName.Of(persistenceId), fromSequenceNr, toSequenceNr, CancellationToken.None);
+            await foreach (var page in pages.ConfigureAwait(false))
+            {
+                foreach (var next in page)
+                {
+                    var payload = next.Payload.Deserialize(_system, "event", persistenceId, next.SequenceNr);
+                    recoveryCallback(new Persistent(
+                        payload, next.SequenceNr, persistenceId, next.Manifest, isDeleted: false, sender: null,
+                        next.WriterGuid, next.Timestamp));
+                    if (--max == 0) return;
+                }
+            }
+        }
+        catch (QuorumException e)
+        {
+            throw StoreFailure.Explain(e, "replay the events", persistenceId);
+        }
+    }
+
+    protected override Task<IImmutableList<Exception?>?> WriteMessagesAsync(
+        IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
+        _parts.Value.Writer.WriteAsync(messages, cancellationToken);
+
+    protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
+            await _parts.Value.Deleter.DeleteAsync(KeyName.Of(persistenceId), toSequenceNr, cancellationToken).ConfigureAwait(false);
+        }
+        catch (QuorumException e)
+        {
+            throw StoreFailure.Explain(e, "delete the events", persistenceId);
+        }
+    }
+
+    private Parts CreateParts(Config config)
+    {
+        var settings = new PluginSettings(config, PluginSettings.JournalSection);
+        var (store, keys) = (QuorumSetup.GetStore(_system), new PersistenceKeys(settings.KeyPrefix));
+        var writer = new JournalWriter(_system, new(new(store, keys)), settings.GetSize("max-write-size"), settings.KeyPrefix.Length);
+        return new(writer, new(new(store), keys), new(store, keys));
+    }
+
+    private sealed record Parts(JournalWriter Writer, EventReader Reader, EventDeleter Deleter);
+}

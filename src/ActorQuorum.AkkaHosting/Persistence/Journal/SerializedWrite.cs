@@ -1,0 +1,73 @@
+using System.Runtime.Serialization;
+using System.Text;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Journal;
+
+/// <summary>The serialized events of an atomic write that is within the journal's limits.</summary>
+/// <param name="Events">The events.</param>
+/// <param name="Tags">The tags of all events, or null if there are none.</param>
+/// <param name="SizeBytes">An upper bound for the write's share of a request.</param>
+internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<string>? Tags, long SizeBytes)
+{
+    /// <summary>Each tag takes one of the 4,096 operations that fit into a transaction.</summary>
+    public const int MaxTags = 4000;
+
+    /// <summary>The position of an event within its transaction must fit into <see cref="Epoch.PositionBits"/>.</summary>
+    public const int MaxEvents = 1_000_000;
+
+    private const int KeyOverheadBytes = 80;
+    private const int EventOverheadBytes = 24;
+
+    /// <summary>Throws if the write must be rejected.</summary>
+    public static SerializedWrite Create(ExtendedActorSystem system, AtomicWrite write, int maxBytes, int keyPrefixBytes)
+    {
+        var events = new StoredEvent[write.Size];
+        HashSet<string>? tags = null;
+        var (count, now, idBytes) = (0, DateTime.UtcNow.Ticks, GetSize(write.PersistenceId));
+        var keyBytes = KeyOverheadBytes + keyPrefixBytes + Math.Min(idBytes, KeyName.MaxBytes);
+        var sizeBytes = (5 * keyBytes) + (2 * idBytes);
+        foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
+        {
+            var next = events[count] = Serialize(system, message, now);
+            sizeBytes += EventOverheadBytes + next.Payload.Bytes.Length;
+            if (count++ > 0 && next.HasSameDescription(events[count - 2])) continue;
+            sizeBytes += EventOverheadBytes + GetSize(next.WriterGuid) + GetSize(next.Manifest) + GetSize(next.Payload.Manifest);
+            foreach (var tag in next.Tags)
+                sizeBytes += GetSize(tag) + ((tags ??= []).Add(tag) ? keyBytes + Math.Min(GetSize(tag), KeyName.MaxBytes) : 0);
+        }
+
+        var problem = sizeBytes > maxBytes ? $"about {sizeBytes} bytes, and max-write-size is {maxBytes}"
+            : tags?.Count > MaxTags ? $"{tags.Count} different tags, and the limit is {MaxTags}"
+            : count > MaxEvents ? $"{count} events, and the limit is {MaxEvents}"
+            : null;
+        return problem is null ? new(events, tags, sizeBytes) : throw new QuorumException(
+            QuorumError.TooLarge,
+            $"The write of '{write.PersistenceId}' at sequence number {write.LowestSequenceNr} has {problem}. Persist less at a time.");
+    }
+
+    /// <summary>Includes the length field. Text with a lone surrogate is stored as UTF-16.</summary>
+    private static long GetSize(string text) => 4 + (Ascii.IsValid(text) ? text.Length : 3L * text.Length);
+
+    private static StoredEvent Serialize(ExtendedActorSystem system, IPersistentRepresentation message, long now)
+    {
+        var (payload, tags) =
+            message.Payload is Tagged tagged ? (tagged.Payload, [.. tagged.Tags]) : (message.Payload, Array.Empty<string>());
+        if (Array.IndexOf(tags, null) >= 0)
+            throw new ArgumentException($"Event {message.SequenceNr} of '{message.PersistenceId}' has a null tag.");
+        Array.Sort(tags, StringComparer.Ordinal);
+        try
+        {
+            var serialized = Payload.Serialize(system, payload);
+            return new(message.SequenceNr, now, message.WriterGuid ?? "", message.Manifest ?? "", tags, serialized);
+        }
+        catch (Exception e)
+        {
+            throw new SerializationException(
+                $"Cannot serialize event {message.SequenceNr} of '{message.PersistenceId}', a {payload?.GetType()}: {e.Message}", e);
+        }
+    }
+}

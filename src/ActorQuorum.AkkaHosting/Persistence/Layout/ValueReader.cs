@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Layout;
+
+/// <summary>Reads what a <see cref="ValueWriter"/> wrote. Throws <see cref="InvalidDataException"/> for any other value.</summary>
+internal ref struct ValueReader
+{
+    private readonly KeyValue _entry;
+    private ReadOnlySpan<byte> _rest;
+
+    public ValueReader(KeyValue entry)
+    {
+        _entry = entry;
+        _rest = entry.Value.Span;
+        var format = Take(1)[0];
+        if (format != ValueWriter.Format) throw Invalid($"has the unknown format {format}: upgrade ActorQuorum.AkkaHosting");
+    }
+
+    public readonly bool IsAtEnd => _rest.IsEmpty;
+
+    public long Number()
+    {
+        var number = 0L;
+        for (var shift = 0; shift < 64; shift += 7)
+        {
+            var next = Take(1)[0];
+            number |= (long)(next & 0x7f) << shift;
+            if (next < 0x80) return number;
+        }
+
+        throw Damaged();
+    }
+
+    /// <summary>Reads the length of a list whose items take at least one byte each.</summary>
+    public int Count() => Number() is var count and >= 0 && count <= _rest.Length ? (int)count : throw Damaged();
+
+    public long FixedNumber() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
+
+    public ReadOnlySpan<byte> Bytes() => Take(Count());
+
+    public string Text() => StoredText.Decode(Bytes());
+
+    public Guid Id() => Bytes() is { Length: 16 } bytes ? new(bytes, bigEndian: true) : throw Damaged();
+
+    public readonly InvalidDataException Damaged() => Invalid("is damaged: restore it from a backup");
+
+    private ReadOnlySpan<byte> Take(int count)
+    {
+        if (count > _rest.Length) throw Damaged();
+        var taken = _rest[..count];
+        _rest = _rest[count..];
+        return taken;
+    }
+
+    private readonly InvalidDataException Invalid(string problem) =>
+        new($"The value of the key {Convert.ToHexStringLower(_entry.Key.Span)} (hexadecimal) {problem}.");
+}

@@ -1,0 +1,55 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Google.Protobuf;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Layout;
+
+/// <summary>Builds a stored value, which begins with the number of its format.</summary>
+internal sealed class ValueWriter
+{
+    public const byte Format = 1;
+
+    /// <summary>The size of the longest variable-length number.</summary>
+    public const int MaxNumberBytes = 10;
+
+    private readonly ArrayBufferWriter<byte> _buffer;
+
+    public ValueWriter(int capacity = 32)
+    {
+        _buffer = new(capacity);
+        _buffer.Write([Format]);
+    }
+
+    /// <summary>A value without fields.</summary>
+    public static ByteString Empty { get; } = ByteString.CopyFrom(Format);
+
+    /// <summary>Writes seven bits per byte, lowest first.</summary>
+    public ValueWriter Number(long number)
+    {
+        var span = _buffer.GetSpan(MaxNumberBytes);
+        var (length, rest) = (0, (ulong)number);
+        for (; rest >= 0x80; rest >>= 7) span[length++] = (byte)(rest | 0x80);
+        span[length++] = (byte)rest;
+        _buffer.Advance(length);
+        return this;
+    }
+
+    /// <summary>Writes eight bytes, highest first, so that the store can compare the values.</summary>
+    public ValueWriter FixedNumber(long number)
+    {
+        BinaryPrimitives.WriteInt64BigEndian(_buffer.GetSpan(sizeof(long)), number);
+        _buffer.Advance(sizeof(long));
+        return this;
+    }
+
+    public ValueWriter Bytes(ReadOnlySpan<byte> bytes)
+    {
+        Number(bytes.Length);
+        _buffer.Write(bytes);
+        return this;
+    }
+
+    public ValueWriter Text(string text) => Bytes(text.Length == 0 ? [] : StoredText.Encode(text));
+
+    public ByteString ToValue() => UnsafeByteOperations.UnsafeWrap(_buffer.WrittenMemory);
+}

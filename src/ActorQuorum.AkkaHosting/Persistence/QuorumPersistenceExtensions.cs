@@ -1,0 +1,46 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Persistence.Hosting;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>Adds Akka.Persistence on the quorum to an actor system that Akka.Hosting creates.</summary>
+public static class QuorumPersistenceExtensions
+{
+    /// <summary>Stores events and snapshots in the quorum, and adds <see cref="QuorumReadJournal"/>. Also call <c>WithQuorum</c>.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="options">The settings, or null for the defaults.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithQuorumPersistence(
+        this AkkaConfigurationBuilder builder, QuorumPersistenceOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        options ??= new();
+        builder.AddHocon(options.GetOverrides(), HoconAddMode.Prepend)
+            .AddHocon(PluginSettings.GetDefaults(options.Identifier), HoconAddMode.Append);
+        return options.ConfigureJournal is { } configure ? builder.WithJournal(new AdapterOptions(options), configure) : builder;
+    }
+
+    /// <summary>Stores events and snapshots in the quorum, and adds <see cref="QuorumReadJournal"/>. Also call <c>WithQuorum</c>.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="configure">A callback that configures the plugins.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithQuorumPersistence(
+        this AkkaConfigurationBuilder builder, Action<QuorumPersistenceOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new QuorumPersistenceOptions();
+        configure(options);
+        return builder.WithQuorumPersistence(options);
+    }
+
+    /// <summary>Akka.Persistence.Hosting needs such options to add event adapters.</summary>
+    private sealed class AdapterOptions(QuorumPersistenceOptions options) : JournalOptions(options.IsDefault)
+    {
+        public override string Identifier { get; set; } = options.Identifier;
+
+        protected override Config InternalDefaultConfig { get; } =
+            PluginSettings.GetDefaults(options.Identifier).GetConfig(options.JournalPluginId);
+    }
+}

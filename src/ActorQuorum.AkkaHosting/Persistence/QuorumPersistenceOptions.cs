@@ -1,0 +1,54 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using Akka.Configuration;
+using Akka.Persistence.Hosting;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>Describes one instance of the journal, the snapshot store and the read journal.</summary>
+public sealed class QuorumPersistenceOptions
+{
+    /// <summary>The last part of the plugin ids. The default is <c>actorquorum</c>. Give each further instance its own.</summary>
+    /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, hyphens and underscores.</exception>
+    public string Identifier
+    {
+        get;
+        set => field = PluginSettings.IsName(value) && !value.Contains('.', StringComparison.Ordinal)
+            ? value
+            : throw new ArgumentException($"'{value}' is not an identifier: use 1 to 64 letters, digits, hyphens and underscores.");
+    } = PluginSettings.DefaultIdentifier;
+
+    /// <summary>Separates the data of programs that share a cluster. Null uses the setting <c>key-prefix</c>, or the identifier.</summary>
+    /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, dots, hyphens and underscores.</exception>
+    public string? KeyPrefix
+    {
+        get;
+        set => field = value is null || PluginSettings.IsName(value)
+            ? value
+            : throw new ArgumentException($"'{value}' is not a key prefix: {PluginSettings.NameRule}.");
+    }
+
+    /// <summary>Whether actors that name no plugin use this instance. The default is true.</summary>
+    public bool IsDefault { get; set; } = true;
+
+    /// <summary>Adds event adapters to the journal. Only <c>WithQuorumPersistence</c> calls it.</summary>
+    public Action<AkkaPersistenceJournalBuilder>? ConfigureJournal { get; set; }
+
+    /// <summary>The value for an actor's <c>JournalPluginId</c>.</summary>
+    public string JournalPluginId => $"{PluginSettings.JournalSection}.{Identifier}";
+
+    /// <summary>The value for an actor's <c>SnapshotPluginId</c>.</summary>
+    public string SnapshotPluginId => $"{PluginSettings.SnapshotSection}.{Identifier}";
+
+    /// <summary>The argument for <c>ReadJournalFor</c>.</summary>
+    public string ReadJournalPluginId => $"{PluginSettings.QuerySection}.{Identifier}";
+
+    /// <summary>Creates the plugins' configuration, for a program that does not use Akka.Hosting.</summary>
+    /// <returns>The configuration. Use it as the fallback of your own.</returns>
+    public Config ToConfig() => GetOverrides().WithFallback(PluginSettings.GetDefaults(Identifier));
+
+    internal Config GetOverrides() => ConfigurationFactory.ParseString(
+        (IsDefault ? $"{PluginSettings.JournalSection}.plugin = \"{JournalPluginId}\"\n" : "")
+        + (IsDefault ? $"{PluginSettings.SnapshotSection}.plugin = \"{SnapshotPluginId}\"\n" : "")
+        + (KeyPrefix is null ? "" : $"{JournalPluginId}.key-prefix = \"{KeyPrefix}\"\n{SnapshotPluginId}.key-prefix = \"{KeyPrefix}\"\n")
+        + $"{ReadJournalPluginId}.write-plugin = \"{JournalPluginId}\"");
+}

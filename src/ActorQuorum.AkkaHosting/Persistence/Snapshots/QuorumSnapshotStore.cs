@@ -1,0 +1,113 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Persistence;
+using Akka.Persistence.Snapshot;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Snapshots;
+
+/// <summary>The snapshot store plugin. HOCON names this class.</summary>
+#pragma warning disable CA1001 // The semaphore and the token source use neither a wait handle nor a timer.
+internal sealed class QuorumSnapshotStore : SnapshotStore
+#pragma warning restore CA1001
+{
+    /// <summary>Limits the bytes in flight, so that many actors that save at once cannot fill a node's request queue.</summary>
+    private const int MaxConcurrentSaves = 16;
+
+    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly IdQueue _queue = new();
+    private readonly SemaphoreSlim _saveSlots = new(MaxConcurrentSaves);
+    private readonly CancellationTokenSource _stopped = new();
+
+    /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
+    private readonly Lazy<StoredSnapshots> _snapshots;
+
+    public QuorumSnapshotStore(Config config) => _snapshots = new(() => Open(config));
+
+    protected override void PostStop()
+    {
+        _stopped.Cancel();
+        base.PostStop();
+    }
+
+    protected override Task<SelectedSnapshot?> LoadAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        RunAsync(persistenceId, "load a snapshot", async snapshots =>
+            await snapshots.LoadAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false) is var (metadata, payload)
+                ? new SelectedSnapshot(metadata, payload.Deserialize(_system, "snapshot", persistenceId, metadata.SequenceNr))
+                : null);
+
+    protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(metadata.SequenceNr);
+        var payload = Payload.Serialize(_system, snapshot);
+        await RunAsync(metadata.PersistenceId, "save a snapshot", async snapshots =>
+        {
+            await _saveSlots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                await snapshots.SaveAsync(metadata, payload, cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+            finally
+            {
+                _saveSlots.Release();
+            }
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>A given timestamp must match. Akka calls this method after a failed save, which must not delete an earlier one.</summary>
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
+    {
+        var latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
+        return DeleteAsync(
+            metadata.PersistenceId, new(metadata.SequenceNr, latest, metadata.SequenceNr, metadata.Timestamp), cancellationToken);
+    }
+
+    protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        RunAsync(persistenceId, "delete snapshots", async snapshots =>
+        {
+            await snapshots.DeleteAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false);
+            return true;
+        });
+
+    private async Task<T> RunAsync<T>(string persistenceId, string action, Func<StoredSnapshots, Task<T>> operation)
+    {
+        try
+        {
+            return await _queue.RunAsync(persistenceId, () => operation(_snapshots.Value)).ConfigureAwait(false);
+        }
+        catch (QuorumException e)
+        {
+            throw StoreFailure.Explain(e, action, persistenceId);
+        }
+    }
+
+    private StoredSnapshots Open(Config config)
+    {
+        var settings = new PluginSettings(config, PluginSettings.SnapshotSection);
+        var snapshots = new StoredSnapshots(QuorumSetup.GetStore(_system), new(settings.KeyPrefix), settings.GetSize("chunk-size"));
+        _ = SweepAsync(snapshots.Uploads, settings.AbandonedAfter, _stopped.Token);
+        return snapshots;
+    }
+
+    private async Task SweepAsync(SnapshotUploads uploads, TimeSpan period, CancellationToken cancellationToken)
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            try
+            {
+                await uploads.SweepAsync(cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                if (!cancellationToken.IsCancellationRequested) _log.Warning("Cannot delete unfinished snapshots now: {0}", e.Message);
+            }
+
+            await Task.Delay(period, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

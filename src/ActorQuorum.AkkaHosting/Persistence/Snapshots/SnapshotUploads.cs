@@ -1,0 +1,107 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Snapshots;
+
+/// <summary>Writes the chunks of large snapshots, and deletes those of unfinished ones.</summary>
+/// <remarks>
+/// A persistence id has a marker while a snapshot is unfinished. Every step compares the marker, so no chunk can arrive after the
+/// cleanup, and no manifest can point to deleted chunks.
+/// </remarks>
+internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, int chunkBytes)
+{
+    private const int FirstPageMarkers = 256;
+
+    private readonly StoreReader _reader = new(store);
+
+    /// <summary>The revisions of the markers that the previous sweep found.</summary>
+    private HashSet<long> _seenRevisions = [];
+
+    public int ChunkBytes => chunkBytes;
+
+    public static QuorumException Interrupted() =>
+        new(QuorumError.Refused, "another writer changed its snapshots, or the save took longer than abandoned-after. Save it again");
+
+    /// <summary>Writes all chunks, and returns the revision of the marker.</summary>
+    public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, CancellationToken cancellationToken)
+    {
+        var (key, value) = (keys.Upload(id), new ValueWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
+        if ((await _reader.GetAsync(key, cancellationToken).ConfigureAwait(false)).Entry is { } unfinished)
+            await DiscardAsync(unfinished, cancellationToken).ConfigureAwait(false);
+        var revision = 0L;
+        for (var (number, rest) = (0, bytes.AsMemory()); !rest.IsEmpty; number++)
+        {
+            var chunk = rest[..Math.Min(chunkBytes, rest.Length)];
+            var txn = new TxnRequest
+            {
+                Compare = { Txn.ModifiedAt(key, revision) },
+                Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
+            };
+            (var response, revision) = await store.CommitAsync(txn, cancellationToken).ConfigureAwait(false);
+            if (!response.Succeeded) throw Interrupted();
+            rest = rest[chunk.Length..];
+        }
+
+        return revision;
+    }
+
+    /// <summary>Returns the bytes of a large snapshot, or null if chunks are missing.</summary>
+    public async Task<byte[]?> ReadAsync(Guid upload, int sizeBytes, CancellationToken cancellationToken)
+    {
+        var (bytes, length) = (new byte[sizeBytes], 0);
+        await foreach (var page in _reader.ReadPagesAsync(keys.Chunks(upload), 1, cancellationToken).ConfigureAwait(false))
+        {
+            foreach (var chunk in page)
+            {
+                if (!chunk.Value.Span.TryCopyTo(bytes.AsSpan(length))) return null;
+                length += chunk.Value.Length;
+            }
+        }
+
+        return length == sizeBytes ? bytes : null;
+    }
+
+    /// <summary>Deletes the chunks of a failed save, unless its manifest was stored after all.</summary>
+    public async Task TryDiscardAsync(KeyName id, Guid upload)
+    {
+        try
+        {
+            var (marker, _) = await _reader.GetAsync(keys.Upload(id), CancellationToken.None).ConfigureAwait(false);
+            if (marker is not null && new ValueReader(marker).Id() == upload)
+                await DiscardAsync(marker, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (QuorumException)
+        {
+            // A later sweep deletes the chunks.
+        }
+    }
+
+    /// <summary>Deletes the unfinished snapshots that have made no progress since the previous call.</summary>
+    public async Task SweepAsync(CancellationToken cancellationToken)
+    {
+        HashSet<long> revisions = [];
+        var pages = _reader.ReadPagesAsync(PersistenceKeys.WithPrefix(keys.Uploads), FirstPageMarkers, cancellationToken);
+        await foreach (var page in pages.ConfigureAwait(false))
+        {
+            foreach (var marker in page)
+            {
+                if (_seenRevisions.Contains(marker.ModRevision)) await DiscardAsync(marker, cancellationToken).ConfigureAwait(false);
+                else revisions.Add(marker.ModRevision);
+            }
+        }
+
+        _seenRevisions = revisions;
+    }
+
+    private async Task DiscardAsync(KeyValue marker, CancellationToken cancellationToken)
+    {
+        var txn = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(marker.Key, marker.ModRevision) },
+            Success = { Txn.Delete(marker.Key), Txn.Delete(keys.Chunks(new ValueReader(marker).Id())) },
+        };
+        await store.CommitAsync(txn, cancellationToken).ConfigureAwait(false);
+    }
+}
