@@ -7,6 +7,8 @@ const string Usage = """
       inprocess [ROUNDS [stock]]
                            puts on ActorQuorum and DotNext's Raft, three nodes each in one process, with fsync (default 9 rounds);
                            with stock, DotNext's followers acknowledge entries before they flush them, which is its default
+      journal [ROUNDS]     256 persistent actors on three nodes, compared with the node's own puts and with inserts into PostgreSQL
+                           with a synchronous standby; and the replay of one actor (default 5 rounds)
       locks                acquiring and releasing an uncontended lock, compared with two puts; three nodes in one process
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
@@ -37,6 +39,8 @@ switch (args)
     case ["inprocess"]: await InProcessBenchmark.RunAsync(9); return 0;
     case ["inprocess", var rounds]: await InProcessBenchmark.RunAsync(Number(rounds)); return 0;
     case ["inprocess", var rounds, "stock"]: await InProcessBenchmark.RunAsync(Number(rounds), doDotNextFollowersFlush: false); return 0;
+    case ["journal"]: await JournalBenchmark.RunAsync(5); return 0;
+    case ["journal", var rounds]: await JournalBenchmark.RunAsync(Number(rounds)); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;
@@ -80,6 +84,7 @@ switch (args)
         await LeaseBenchmark.RunAsync(3);
         await WatchBenchmark.RunAsync(3);
         await InProcessBenchmark.RunAsync(9);
+        await JournalBenchmark.RunAsync(5);
         await LockBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);
         await VoteBenchmark.RunAsync(20);

@@ -1,0 +1,129 @@
+using Akka.Persistence;
+
+namespace ActorQuorum.AkkaHosting.Tests.Persistence;
+
+[Collection(nameof(SharedNode))]
+public sealed class JournalFaultTests(SharedNode shared)
+{
+    private readonly InterceptedNode _node = new(shared.Node);
+
+    [Fact]
+    public async Task A_second_writer_fails_even_after_a_rejection_has_moved_it_ahead()
+    {
+        await using var first = new Plugins(shared.Store);
+        await using var second = new Plugins(shared.Store, first.KeyPrefix, NoteSerializer.Settings);
+        await first.WriteAsync("a", 1, "first");
+
+        (await second.FailToWriteAsync("a", 1, "second", "second")).Message
+            .ShouldStartWith("Cannot store the events of 'a': another writer has stored events up to sequence number 1");
+        await first.WriteAsync("a", 2, "first");
+        (await second.TryWriteAsync(Plugins.Atomic("a", 2, new Note("bad"))))[0].ShouldBeOfType<WriteMessageRejected>();
+        (await second.FailToWriteAsync("a", 3, "second")).Message.ShouldContain("another writer");
+
+        (await first.ReplayAsync("a")).Payloads.ShouldBe(["first", "first"]);
+    }
+
+    [Fact]
+    public async Task Waiting_writes_share_a_transaction_and_a_conflict_fails_only_its_own_write()
+    {
+        await using var plugins = new Plugins(_node.Store);
+        await plugins.WriteAsync("id20", 1, "earlier");
+        await plugins.WriteAsync("last", 1, "earlier");
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _node.OnWrite = async send =>
+        {
+            await release.Task;
+            return await send();
+        };
+
+        var writes = Enumerable.Range(0, 100).Select(i => plugins.TryWriteAsync(Plugins.Atomic($"id{i}", 1, i))).ToList();
+        await plugins.ReplayAsync("last");
+        release.SetResult();
+
+        var answers = await Task.WhenAll(writes);
+        answers.Index().Where(answer => answer.Item[0] is not WriteMessageSuccess).Select(answer => answer.Index).ShouldBe([20]);
+        var records = await shared.Store.RangeAsync(Stores.StoreRange.StartingWith($"{plugins.Root}e"));
+        records.Entries.GroupBy(entry => entry.ModRevision).Max(txn => txn.Count()).ShouldBeGreaterThan(1);
+    }
+
+    [Fact]
+    public async Task A_late_write_of_a_failed_actor_has_no_effect_after_its_successor_has_written()
+    {
+        await using var plugins = new Plugins(_node.Store);
+        await plugins.WriteAsync("a", 1, "e1");
+        await plugins.WriteAsync("a", 2, "e2");
+        Func<Task<CommandResult>>? late = null;
+        _node.OnWrite = send =>
+        {
+            late = send;
+            throw new QuorumException(QuorumError.OutcomeUnknown, "outcome unknown");
+        };
+        (await plugins.FailToWriteAsync("a", 3, "late", "late"))
+            .ShouldBeOfType<QuorumException>().Error.ShouldBe(QuorumError.OutcomeUnknown);
+
+        _node.OnWrite = send => send();
+        await plugins.WriteAsync("a", 3, "e3");
+        await late!();
+
+        (await plugins.ReplayAsync("a")).Payloads.ShouldBe(["e1", "e2", "e3"]);
+    }
+
+    [Fact]
+    public async Task A_recovery_waits_for_the_write_that_is_in_progress()
+    {
+        await using var plugins = new Plugins(_node.Store);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _node.OnWrite = async send =>
+        {
+            await release.Task;
+            return await send();
+        };
+
+        var write = plugins.WriteAsync("a", 1, "e1");
+        var replay = plugins.ReplayAsync("a");
+        await plugins.ReplayAsync("b");
+        release.SetResult();
+
+        await write;
+        (await replay).Payloads.ShouldBe(["e1"]);
+    }
+
+    [Fact]
+    public async Task Without_a_quorum_a_recovery_fails_with_the_cause_and_works_again_at_once()
+    {
+        await using var plugins = new Plugins(_node.Store);
+        await plugins.WriteAsync("a", 1, "e1");
+        _node.OnRead = () => throw new QuorumException(QuorumError.NoLeader, "no leader");
+
+        // Akka's default circuit breaker would open after ten failures.
+        for (var i = 0; i < 12; i++)
+        {
+            (await Should.ThrowAsync<QuorumException>(() => plugins.ReplayAsync("a"))).Message.ShouldMatch("'a': no leader.*no quorum");
+            (await plugins.AskSnapshotsAsync<LoadSnapshotFailed>(new LoadSnapshot("a", SnapshotSelectionCriteria.Latest, 9)))
+                .Cause.Message.ShouldContain("no quorum");
+        }
+
+        _node.OnRead = () => { };
+        (await plugins.ReplayAsync("a")).Payloads.ShouldBe(["e1"]);
+    }
+
+    [Fact]
+    public async Task A_write_above_the_request_size_of_the_nodes_fails_and_stores_nothing()
+    {
+        await using var plugins = new Plugins(shared.Store, settings: "akka.persistence.journal.actorquorum.max-write-size = 4MiB");
+
+        (await plugins.FailToWriteAsync("a", 1, "small", new byte[2 << 20])).Message.ShouldContain("limits.request-size");
+
+        (await plugins.GetKeyKindsAsync()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task An_invalid_setting_fails_the_recovery_with_its_name()
+    {
+        await using var plugins = new Plugins(shared.Store, settings: "akka.persistence.journal.actorquorum.key-prefix = \"a/b\"");
+
+        (await Should.ThrowAsync<Exception>(() => plugins.ReplayAsync("a"))).Message.ShouldContain("key-prefix = 'a/b'");
+        Should.Throw<ArgumentException>(() => new QuorumPersistenceOptions { KeyPrefix = "a/b" });
+        Should.Throw<ArgumentException>(() => new QuorumPersistenceOptions { Identifier = "a.b" });
+    }
+}

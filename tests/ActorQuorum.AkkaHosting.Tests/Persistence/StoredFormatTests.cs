@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using System.Text;
+using ActorQuorum.AkkaHosting.Persistence.Layout;
+using ActorQuorum.Stores;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+
+namespace ActorQuorum.AkkaHosting.Tests.Persistence;
+
+/// <summary>Pins format 1. Never change these bytes: add a new format instead.</summary>
+[Collection(nameof(SharedNode))]
+public sealed class StoredFormatTests(SharedNode shared) : IAsyncLifetime
+{
+    private readonly Plugins _plugins = new(shared.Store, settings: NoteSerializer.Settings);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _plugins.DisposeAsync();
+
+    /// <summary>The kind of each key, the rest of the key, and the value.</summary>
+    private static (char Kind, string Key, string Value)[] Written =>
+    [
+        ('a', "00000000 0161 0000000000000002", "01 00 01"),
+        ('e', "0161 0000000000000002", "01 00 00 02  01 ac02 01 0177 016d 04 00 01 0174 026869  01 01 00 02796f"),
+        ('h', "0161", "01 0000000000000002"),
+        ('n', "0161", "01 0161"),
+        ('s', "0161 7ffffffffffffffd", "01 ac02 01 04 00 026869 00"),
+        ('t', "0174 00000000 0161 0000000000000002", "01 00 01"),
+        ('w', "", "01"),
+    ];
+
+    private static (char Kind, string Key, string Value)[] Chunked =>
+    [
+        ('s', "0161 7ffffffffffffffc", "01 ac02 01 04 00 00 03 10 000102030405060708090a0b0c0d0e0f"),
+        ('c', "000102030405060708090a0b0c0d0e0f 0000000000000000", "6269"),
+        ('c', "000102030405060708090a0b0c0d0e0f 0000000000000001", "67"),
+    ];
+
+    [Fact]
+    public async Task The_plugins_write_the_documented_bytes()
+    {
+        await _plugins.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
+        await _plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));
+
+        (await shared.Store.RangeAsync(StoreRange.StartingWith(_plugins.Root))).Entries
+            .Select(entry => (Convert.ToHexString(entry.Key.Span), Convert.ToHexString(WithFixedTimes(entry).Span)))
+            .ShouldBe(Written.Select(row => (Convert.ToHexString(GetKey(row.Kind, row.Key)), Convert.ToHexString(Parse(row.Value)))));
+        KeyName.Of("\ud800").Span.ToArray().ShouldBe(Parse("03 ff d800"));
+        KeyName.Of(new('x', 65)).Span.ToArray()
+            .ShouldBe(Parse("ff 9537c5fdf120482f7d58d25e9ed583f52c02b4e304ea814db1633ad565aed7e9"));
+
+        static IPersistentRepresentation Event(int number, string text) =>
+            new Persistent(new Tagged(Encoding.UTF8.GetBytes(text), ["t"]), number, "a", "m", writerGuid: "w");
+    }
+
+    [Fact]
+    public async Task The_plugins_read_the_documented_bytes()
+    {
+        var revision = await PutAsync([.. Written, .. Chunked]);
+
+        var replay = await _plugins.ReplayAsync("a");
+
+        replay.Events.Select(next => (next.SequenceNr, Text(next.Payload), next.Timestamp, next.WriterGuid, next.Manifest))
+            .ShouldBe([(1, "hi", 300, "w", "m"), (2, "yo", 301, "w", "m")]);
+        (await _plugins.ToListAsync(_plugins.Queries.CurrentEventsByTag("t", null))).Select(found => ((Sequence)found.Offset).Value)
+            .ShouldBe([Math.Min(revision, 1024) << 21, (Math.Min(revision, 1024) << 21) + 1]);
+        Text((await _plugins.LoadAsync("a"))!.Snapshot).ShouldBe("big");
+        Text((await _plugins.LoadAsync("a", to: 2))!.Snapshot).ShouldBe("hi");
+
+        static string Text(object bytes) => Encoding.UTF8.GetString((byte[])bytes);
+    }
+
+    [Theory]
+    [InlineData("02 00", "unknown format 2")]
+    [InlineData("01 00 00 02  01 ac02 01 0177", "is damaged")]
+    [InlineData("01 00 00 ffffffff07", "is damaged")]
+    public async Task A_record_that_cannot_be_read_fails_the_recovery(string value, string problem)
+    {
+        await PutAsync([Written[2], Written[1] with { Value = value }]);
+
+        (await Should.ThrowAsync<InvalidDataException>(() => _plugins.ReplayAsync("a"))).Message.ShouldContain(problem);
+    }
+
+    private static byte[] Parse(string hex) => Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal));
+
+    private Bytes WithFixedTimes(StoreEntry entry)
+    {
+        if (entry.Key.Span[_plugins.Root.Length] != 'e') return entry.Value;
+        var record = EventRecord.Decode(entry.ToMessage());
+        return (record with { Events = [.. record.Events.Select((next, i) => next with { Timestamp = 300 + i })] }).Encode().Memory;
+    }
+
+    private byte[] GetKey(char kind, string rest) => [.. Encoding.UTF8.GetBytes(_plugins.Root + kind), .. Parse(rest)];
+
+    private async Task<long> PutAsync((char Kind, string Key, string Value)[] rows)
+    {
+        var txn = new StoreTransaction();
+        foreach (var (kind, key, value) in rows) txn = txn.Put(GetKey(kind, key), Parse(value));
+        return (await shared.Store.CommitAsync(txn)).Revision;
+    }
+}
