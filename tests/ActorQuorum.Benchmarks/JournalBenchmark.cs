@@ -106,7 +106,7 @@ internal static class JournalBenchmark
     private static Writer CreateActors(ActorSystem system, string journal)
     {
         IActorRef[] actors = [.. Enumerable.Range(0, Writers).Select(number => Start(system, $"account-{number}", journal))];
-        return (number, stop) => actors[number].Ask<int>(new Run(int.MaxValue, stop), s_timeout);
+        return (number, stop) => actors[number].Ask<int>(new Run(int.MaxValue, stop), s_timeout, CancellationToken.None);
     }
 
     private static async Task<Writer> CreateInserterAsync(NpgsqlDataSource database)

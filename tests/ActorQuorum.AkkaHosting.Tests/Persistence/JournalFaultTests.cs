@@ -10,14 +10,14 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task A_second_writer_fails_even_after_a_rejection_has_moved_it_ahead()
     {
-        await using var first = new Plugins(shared.Store);
-        await using var second = new Plugins(shared.Store, first.KeyPrefix, NoteSerializer.Settings);
+        await using var first = new PluginSystem(shared.Store);
+        await using var second = new PluginSystem(shared.Store, first.KeyPrefix, NoteSerializer.Settings);
         await first.WriteAsync("a", 1, "first");
 
         (await second.FailToWriteAsync("a", 1, "second", "second")).Message
             .ShouldStartWith("Cannot store the events of 'a': another writer has stored events up to sequence number 1");
         await first.WriteAsync("a", 2, "first");
-        (await second.TryWriteAsync(Plugins.Atomic("a", 2, new Note("bad"))))[0].ShouldBeOfType<WriteMessageRejected>();
+        (await second.TryWriteAsync(PluginSystem.Atomic("a", 2, new Note("bad"))))[0].ShouldBeOfType<WriteMessageRejected>();
         (await second.FailToWriteAsync("a", 3, "second")).Message.ShouldContain("another writer");
 
         (await first.ReplayAsync("a")).Payloads.ShouldBe(["first", "first"]);
@@ -26,7 +26,7 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task Waiting_writes_share_a_transaction_and_a_conflict_fails_only_its_own_write()
     {
-        await using var plugins = new Plugins(_node.Store);
+        await using var plugins = new PluginSystem(_node.Store);
         await plugins.WriteAsync("id20", 1, "earlier");
         await plugins.WriteAsync("last", 1, "earlier");
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,7 +36,7 @@ public sealed class JournalFaultTests(SharedNode shared)
             return await send();
         };
 
-        var writes = Enumerable.Range(0, 100).Select(i => plugins.TryWriteAsync(Plugins.Atomic($"id{i}", 1, i))).ToList();
+        var writes = Enumerable.Range(0, 100).Select(i => plugins.TryWriteAsync(PluginSystem.Atomic($"id{i}", 1, i))).ToList();
         await plugins.ReplayAsync("last");
         release.SetResult();
 
@@ -49,7 +49,7 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task A_late_write_of_a_failed_actor_has_no_effect_after_its_successor_has_written()
     {
-        await using var plugins = new Plugins(_node.Store);
+        await using var plugins = new PluginSystem(_node.Store);
         await plugins.WriteAsync("a", 1, "e1");
         await plugins.WriteAsync("a", 2, "e2");
         Func<Task<CommandResult>>? late = null;
@@ -71,7 +71,7 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task A_recovery_waits_for_the_write_that_is_in_progress()
     {
-        await using var plugins = new Plugins(_node.Store);
+        await using var plugins = new PluginSystem(_node.Store);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _node.OnWrite = async send =>
         {
@@ -91,7 +91,7 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task Without_a_quorum_a_recovery_fails_with_the_cause_and_works_again_at_once()
     {
-        await using var plugins = new Plugins(_node.Store);
+        await using var plugins = new PluginSystem(_node.Store);
         await plugins.WriteAsync("a", 1, "e1");
         _node.OnRead = () => throw new QuorumException(QuorumError.NoLeader, "no leader");
 
@@ -108,9 +108,29 @@ public sealed class JournalFaultTests(SharedNode shared)
     }
 
     [Fact]
+    public async Task Without_a_leader_the_waiting_writes_fail_with_the_cause_instead_of_waiting_in_turn()
+    {
+        await using var plugins = new PluginSystem(_node.Store);
+        var (release, sends) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), 0);
+        _node.OnWrite = async _ =>
+        {
+            Interlocked.Increment(ref sends);
+            await release.Task;
+            throw new QuorumException(QuorumError.NoLeader, "no leader");
+        };
+
+        var writes = Enumerable.Range(0, 400).Select(i => plugins.FailToWriteAsync($"id{i}", 1, i)).ToList();
+        await plugins.ReplayAsync("other");
+        release.SetResult();
+
+        (await Task.WhenAll(writes)).ShouldAllBe(failure => failure.Message.Contains("no quorum"));
+        sends.ShouldBeLessThanOrEqualTo(8);
+    }
+
+    [Fact]
     public async Task A_write_above_the_request_size_of_the_nodes_fails_and_stores_nothing()
     {
-        await using var plugins = new Plugins(shared.Store, settings: "akka.persistence.journal.actorquorum.max-write-size = 4MiB");
+        await using var plugins = new PluginSystem(shared.Store, settings: "akka.persistence.journal.actorquorum.max-write-size = 4MiB");
 
         (await plugins.FailToWriteAsync("a", 1, "small", new byte[2 << 20])).Message.ShouldContain("limits.request-size");
 
@@ -120,7 +140,7 @@ public sealed class JournalFaultTests(SharedNode shared)
     [Fact]
     public async Task An_invalid_setting_fails_the_recovery_with_its_name()
     {
-        await using var plugins = new Plugins(shared.Store, settings: "akka.persistence.journal.actorquorum.key-prefix = \"a/b\"");
+        await using var plugins = new PluginSystem(shared.Store, settings: "akka.persistence.journal.actorquorum.key-prefix = \"a/b\"");
 
         (await Should.ThrowAsync<Exception>(() => plugins.ReplayAsync("a"))).Message.ShouldContain("key-prefix = 'a/b'");
         Should.Throw<ArgumentException>(() => new QuorumPersistenceOptions { KeyPrefix = "a/b" });

@@ -16,7 +16,7 @@ public sealed class PersistenceClusterTests
         var node = await cluster.StartAsync("n1", change: options => options with { Log = new() { QuotaBytes = 4 << 20 } });
         await using var server = await EtcdServer.StartAsync(node, Loopback.FreeAddress(), new(), NullLoggerFactory.Instance, default);
         using var client = new QuorumClient(new QuorumClientOptions { Endpoints = [server.Address], RequestTimeout = Eventually.Deadline });
-        await using var plugins = new Plugins(client.Store);
+        await using var plugins = new PluginSystem(client.Store);
         var (tagged, ids) = (plugins.Start(plugins.Queries.EventsByTag("red", null)), plugins.Start(plugins.Queries.PersistenceIds()));
 
         await plugins.WriteAsync("a", 1, "e1", new Tagged("e2", ["red"]));
@@ -49,7 +49,7 @@ public sealed class PersistenceClusterTests
         await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         QuorumNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
-        await using var plugins = new Plugins(others[0].Store);
+        await using var plugins = new PluginSystem(others[0].Store);
         var all = plugins.Start(plugins.Queries.AllEvents(null));
         await WriteAsync(1);
         (await all.NextAsync()).Event.ShouldBe(1);
@@ -62,7 +62,7 @@ public sealed class PersistenceClusterTests
 
         // An election can fail a write, which an actor would repeat after its recovery.
         Task WriteAsync(int number) => Eventually.ShouldBeAsync(
-            async () => (await plugins.TryWriteAsync(Plugins.Atomic("a", number, number)))[0] is WriteMessageSuccess
+            async () => (await plugins.TryWriteAsync(PluginSystem.Atomic("a", number, number)))[0] is WriteMessageSuccess
                 || (await plugins.ReplayAsync("a")).Highest == number,
             "the event is stored");
     }

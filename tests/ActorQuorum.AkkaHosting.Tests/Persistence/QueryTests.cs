@@ -6,48 +6,41 @@ using Akka.Persistence.Query;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
-[Collection(nameof(SharedNode))]
-public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
+public sealed class QueryTests(SharedNode shared) : PluginTestBase(shared)
 {
-    private readonly Plugins _plugins = new(shared.Store, settings: NoteSerializer.Settings);
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _plugins.DisposeAsync();
-
-    private QuorumReadJournal Queries => _plugins.Queries;
+    private QuorumReadJournal Queries => Plugins.Queries;
 
     [Fact]
     public async Task Current_events_of_an_id_keep_to_their_bounds_and_omit_deleted_ones()
     {
-        await _plugins.WriteAsync("a", 1, "e1", "e2", "e3");
-        await _plugins.WriteAsync("ab", 1, "other");
+        await Plugins.WriteAsync("a", 1, "e1", "e2", "e3");
+        await Plugins.WriteAsync("ab", 1, "other");
 
-        var all = await _plugins.ToListAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue));
+        var all = await Plugins.ToListAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue));
 
         all.Select(found => (found.PersistenceId, found.SequenceNr, ((Sequence)found.Offset).Value, found.Event, found.Timestamp > 0))
             .ShouldBe([("a", 1, 1, "e1", true), ("a", 2, 2, "e2", true), ("a", 3, 3, "e3", true)]);
-        (await _plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 2, 2))).ShouldBe(["e2"]);
+        (await Plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 2, 2))).ShouldBe(["e2"]);
         foreach (var (id, from, to) in new[] { ("a", 0, 0), ("a", 4, 9), ("a", 3, 2), ("none", 0, 9), ("none", 0, 0) })
-            (await _plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId(id, from, to))).ShouldBeEmpty();
-        await _plugins.DeleteAsync("a", 2);
-        (await _plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue))).ShouldBe(["e3"]);
-        await _plugins.DeleteAsync("a", 3);
-        (await _plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue))).ShouldBeEmpty();
+            (await Plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId(id, from, to))).ShouldBeEmpty();
+        await Plugins.DeleteAsync("a", 2);
+        (await Plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue))).ShouldBe(["e3"]);
+        await Plugins.DeleteAsync("a", 3);
+        (await Plugins.GetEventsAsync(Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue))).ShouldBeEmpty();
     }
 
     [Fact]
     public async Task Current_queries_do_not_return_what_is_stored_after_they_began()
     {
-        for (var i = 1; i <= 150; i++) await _plugins.WriteAsync(Plugins.Atomic("a", i, Red(i)));
-        await Task.WhenAll(Enumerable.Range(1, 400).Select(i => _plugins.WriteAsync($"{i:d3}", 1, i)));
-        var byId = _plugins.Start(Queries.CurrentEventsByPersistenceId("a", 0, 999));
-        var byTag = _plugins.Start(Queries.CurrentEventsByTag("red", null));
-        var (all, ids) = (_plugins.Start(Queries.CurrentAllEvents(Offset.NoOffset())), _plugins.Start(Queries.CurrentPersistenceIds()));
+        for (var i = 1; i <= 150; i++) await Plugins.WriteAsync(Atomic("a", i, Red(i)));
+        await Task.WhenAll(Enumerable.Range(1, 400).Select(i => Plugins.WriteAsync($"{i:d3}", 1, i)));
+        var byId = Plugins.Start(Queries.CurrentEventsByPersistenceId("a", 0, 999));
+        var byTag = Plugins.Start(Queries.CurrentEventsByTag("red", null));
+        var (all, ids) = (Plugins.Start(Queries.CurrentAllEvents(Offset.NoOffset())), Plugins.Start(Queries.CurrentPersistenceIds()));
         await Task.WhenAll(byId.NextAsync(), byTag.NextAsync(), all.NextAsync(), ids.NextAsync());
 
-        await _plugins.WriteAsync("a", 151, Red(151));
-        await _plugins.WriteAsync("zzzz", 1, Red(0));
+        await Plugins.WriteAsync("a", 151, Red(151));
+        await Plugins.WriteAsync("zzzz", 1, Red(0));
 
         (await byId.RestAsync()).Select(found => found.Event).ShouldBe(Enumerable.Range(2, 149).Cast<object>());
         (await byTag.RestAsync()).Select(found => found.Event).ShouldBe(Enumerable.Range(2, 149).Cast<object>());
@@ -58,31 +51,31 @@ public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
     [Fact]
     public async Task A_query_resumes_after_any_offset_also_inside_an_atomic_write()
     {
-        (await _plugins.GetEventsAsync(Queries.CurrentAllEvents(null))).ShouldBeEmpty();
-        await _plugins.WriteAsync("b", 1, Red(1), 2, new Tagged(3, ["red", "blue"]));
-        await _plugins.WriteAsync("a", 1, Red(4));
-        await _plugins.WriteAsync("b", 4, 5, Red(6));
+        (await Plugins.GetEventsAsync(Queries.CurrentAllEvents(null))).ShouldBeEmpty();
+        await Plugins.WriteAsync("b", 1, Red(1), 2, new Tagged(3, ["red", "blue"]));
+        await Plugins.WriteAsync("a", 1, Red(4));
+        await Plugins.WriteAsync("b", 4, 5, Red(6));
 
-        var all = await _plugins.ToListAsync(Queries.CurrentAllEvents(null));
+        var all = await Plugins.ToListAsync(Queries.CurrentAllEvents(null));
 
         all.Select(found => found.Event).ShouldBe([1, 2, 3, 4, 5, 6]);
         all[2].Tags.ShouldBe(["blue", "red"]);
         foreach (var (i, found) in all.Index())
         {
-            (await _plugins.GetEventsAsync(Queries.CurrentAllEvents(found.Offset))).ShouldBe(all.Skip(i + 1).Select(next => next.Event));
-            (await _plugins.GetEventsAsync(Queries.CurrentEventsByTag("red", found.Offset)))
+            (await Plugins.GetEventsAsync(Queries.CurrentAllEvents(found.Offset))).ShouldBe(all.Skip(i + 1).Select(next => next.Event));
+            (await Plugins.GetEventsAsync(Queries.CurrentEventsByTag("red", found.Offset)))
                 .ShouldBe(all.Skip(i + 1).Where(next => next.Tags.Contains("red")).Select(next => next.Event));
         }
 
-        (await _plugins.GetEventsAsync(Queries.CurrentEventsByTag("re", null))).ShouldBeEmpty();
+        (await Plugins.GetEventsAsync(Queries.CurrentEventsByTag("re", null))).ShouldBeEmpty();
         Should.Throw<ArgumentException>(() => Queries.AllEvents(Offset.TimeBasedUuid(Guid.NewGuid())));
     }
 
     [Fact]
     public async Task Events_of_two_processes_arrive_once_and_in_order_across_full_and_sparse_epochs()
     {
-        await using var other = new Plugins(shared.Store, _plugins.KeyPrefix, NoteSerializer.Settings);
-        var live = _plugins.Start(Queries.EventsByTag("red", null));
+        await using var other = new PluginSystem(Shared.Store, Plugins.KeyPrefix, NoteSerializer.Settings);
+        var live = Plugins.Start(Queries.EventsByTag("red", null));
         var sequenceNr = 0;
         foreach (var rounds in new[] { 1, 1, 12, 1, 1 })
         {
@@ -90,13 +83,13 @@ public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
             {
                 sequenceNr++;
                 await Task.WhenAll(Enumerable.Range(0, 100).Select(
-                    i => (i % 2 == 0 ? _plugins : other).WriteAsync($"{i}", sequenceNr, Red(new Note("n")))));
+                    i => (i % 2 == 0 ? Plugins : other).WriteAsync($"{i}", sequenceNr, Red(new Note("n")))));
             }
 
-            await Task.WhenAll(Enumerable.Range(0, Epoch.Revisions).Select(_ => shared.Store.PutAsync("unrelated", "")));
+            await Task.WhenAll(Enumerable.Range(0, Epoch.Revisions).Select(_ => Shared.Store.PutAsync("unrelated", "")));
         }
 
-        var all = await _plugins.ToListAsync(Queries.CurrentAllEvents(null));
+        var all = await Plugins.ToListAsync(Queries.CurrentAllEvents(null));
 
         all.Select(found => found.SequenceNr).ShouldBe(Enumerable.Range(0, 1600).Select(i => 1L + (i / 100)));
         all.DistinctBy(found => (found.PersistenceId, found.SequenceNr)).Count().ShouldBe(1600);
@@ -105,22 +98,22 @@ public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
         offsets.Select(Epoch.GetNumber).Distinct().Count().ShouldBeGreaterThan(4);
         foreach (var expected in all) (await live.NextAsync()).Offset.ShouldBe(expected.Offset);
         foreach (var i in new[] { 0, 199, 1300, 1599 })
-            (await _plugins.ToListAsync(Queries.CurrentEventsByTag("red", all[i].Offset))).Count.ShouldBe(1599 - i);
+            (await Plugins.ToListAsync(Queries.CurrentEventsByTag("red", all[i].Offset))).Count.ShouldBe(1599 - i);
     }
 
     [Fact]
     public async Task Live_queries_return_stored_and_then_new_elements()
     {
-        await _plugins.WriteAsync("a", 1, Red(1), Red(2));
-        var first = (await _plugins.ToListAsync(Queries.CurrentAllEvents(null)))[0].Offset;
-        var (byId, ids) = (_plugins.Start(Queries.EventsByPersistenceId("a", 2, 4)), _plugins.Start(Queries.PersistenceIds()));
-        var (byTag, all) = (_plugins.Start(Queries.EventsByTag("red", first)), _plugins.Start(Queries.AllEvents(first)));
+        await Plugins.WriteAsync("a", 1, Red(1), Red(2));
+        var first = (await Plugins.ToListAsync(Queries.CurrentAllEvents(null)))[0].Offset;
+        var (byId, ids) = (Plugins.Start(Queries.EventsByPersistenceId("a", 2, 4)), Plugins.Start(Queries.PersistenceIds()));
+        var (byTag, all) = (Plugins.Start(Queries.EventsByTag("red", first)), Plugins.Start(Queries.AllEvents(first)));
         foreach (var query in new[] { byId, byTag, all }) (await query.NextAsync()).Event.ShouldBe(2);
         (await ids.NextAsync()).ShouldBe("a");
 
-        await _plugins.WriteAsync("a", 3, 3);
-        await _plugins.WriteAsync("a", 4, Red(4), 5);
-        await _plugins.WriteAsync("b", 1, 6);
+        await Plugins.WriteAsync("a", 3, 3);
+        await Plugins.WriteAsync("a", 4, Red(4), 5);
+        await Plugins.WriteAsync("b", 1, 6);
 
         (await byId.RestAsync()).Select(found => found.Event).ShouldBe([3, 4]);
         (await byTag.NextAsync()).Event.ShouldBe(4);
@@ -131,20 +124,20 @@ public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
     [Fact]
     public async Task Live_queries_survive_compaction_and_failed_reads_and_close_their_watches()
     {
-        var node = new InterceptedNode(shared.Node);
+        var node = new InterceptedNode(Shared.Node);
         var compacted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.OnWatch = () => compacted.Task;
-        await using var reader = new Plugins(node.Store, _plugins.KeyPrefix);
-        await _plugins.WriteAsync("0", 1, 0);
+        await using var reader = new PluginSystem(node.Store, Plugins.KeyPrefix);
+        await Plugins.WriteAsync("0", 1, 0);
         var byId = reader.Start(reader.Queries.EventsByPersistenceId("a", 0, 9));
         var byTag = reader.Start(reader.Queries.EventsByTag("red", null));
         var ids = reader.Start(reader.Queries.PersistenceIds());
         (await ids.NextAsync()).ShouldBe("0");
         await Eventually.ShouldBeAsync(() => node.OpenWatches == 3, "the queries wait");
 
-        await _plugins.WriteAsync("a", 1, Red(1));
-        var revision = await shared.Store.PutAsync("unrelated", "");
-        await shared.Node.ProposeAsync(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
+        await Plugins.WriteAsync("a", 1, Red(1));
+        var revision = await Shared.Store.PutAsync("unrelated", "");
+        await Shared.Node.ProposeAsync(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
         var reads = 0;
         node.OnRead = () =>
         {
@@ -165,14 +158,14 @@ public sealed class QueryTests(SharedNode shared) : IAsyncLifetime
     [Fact]
     public async Task A_query_reads_only_a_few_pages_ahead_of_its_consumer()
     {
-        await Task.WhenAll(Enumerable.Range(1, 500).Select(i => _plugins.WriteAsync($"{i}", 1, i)));
-        var (node, reads) = (new InterceptedNode(shared.Node), 0);
+        await Task.WhenAll(Enumerable.Range(1, 500).Select(i => Plugins.WriteAsync($"{i}", 1, i)));
+        var (node, reads) = (new InterceptedNode(Shared.Node), 0);
         node.OnRead = () => Interlocked.Increment(ref reads);
-        await using var reader = new Plugins(node.Store, _plugins.KeyPrefix);
+        await using var reader = new PluginSystem(node.Store, Plugins.KeyPrefix);
         var slow = reader.Start(reader.Queries.CurrentAllEvents(null));
 
         await slow.NextAsync();
-        (await _plugins.GetEventsAsync(Queries.CurrentAllEvents(null))).Length.ShouldBe(500);
+        (await Plugins.GetEventsAsync(Queries.CurrentAllEvents(null))).Length.ShouldBe(500);
 
         Volatile.Read(ref reads).ShouldBeLessThan(100);
         (await slow.RestAsync()).Count.ShouldBe(499);

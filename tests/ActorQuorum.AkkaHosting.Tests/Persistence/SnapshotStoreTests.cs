@@ -3,15 +3,8 @@ using Akka.Persistence.Fsm;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
-[Collection(nameof(SharedNode))]
-public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
+public sealed class SnapshotStoreTests(SharedNode shared) : PluginTestBase(shared)
 {
-    private readonly Plugins _plugins = new(shared.Store, settings: NoteSerializer.Settings);
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _plugins.DisposeAsync();
-
     [Fact]
     public async Task The_newest_snapshot_that_matches_the_criteria_is_loaded()
     {
@@ -25,11 +18,11 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
         ];
 
         foreach (var (criteria, to, expected) in cases)
-            ((await _plugins.LoadAsync("a", criteria, to))?.Snapshot).ShouldBe(expected, $"{criteria} up to {to}");
+            ((await Plugins.LoadAsync("a", criteria, to))?.Snapshot).ShouldBe(expected, $"{criteria} up to {to}");
 
-        var metadata = (await _plugins.LoadAsync("a"))!.Metadata;
+        var metadata = (await Plugins.LoadAsync("a"))!.Metadata;
         (metadata, metadata.Timestamp.Kind).ShouldBe((new("a", 5, Day(5)), DateTimeKind.Utc));
-        (await _plugins.LoadAsync("b")).ShouldBeNull();
+        (await Plugins.LoadAsync("b")).ShouldBeNull();
     }
 
     [Fact]
@@ -37,29 +30,29 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
     {
         await SaveFiveAsync();
 
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 5, Day(4))));
-        (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s5");
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 5, Day(5))));
-        (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s4");
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 4, DateTime.MinValue)));
-        (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s3");
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("a", new(3, Day(3).AddTicks(-1))));
-        (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s3");
-        (await _plugins.GetKeyKindsAsync()).ShouldBe("s");
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 5, Day(4))));
+        (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s5");
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 5, Day(5))));
+        (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s4");
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(new("a", 4, DateTime.MinValue)));
+        (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s3");
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("a", new(3, Day(3).AddTicks(-1))));
+        (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s3");
+        (await Plugins.GetKeyKindsAsync()).ShouldBe("s");
     }
 
     [Fact]
     public async Task Of_several_saves_with_one_sequence_number_the_last_wins()
     {
-        await Task.WhenAll(Enumerable.Range(1, 10).Select(i => _plugins.SaveAsync("a", 7, $"s{i}")));
+        await Task.WhenAll(Enumerable.Range(1, 10).Select(i => Plugins.SaveAsync("a", 7, $"s{i}")));
 
-        (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s10");
+        (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe("s10");
     }
 
     [Fact]
     public async Task Snapshots_use_the_serializer_of_their_type()
     {
-        var actor = new Inbox(_plugins.System).Ref;
+        var actor = new Inbox(Plugins.System).Ref;
         object[] snapshots =
         [
             new Note("n"), new Reply(actor), new AtLeastOnceDeliverySnapshot(3, [new(1, actor.Path, "m")]),
@@ -68,11 +61,11 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
 
         foreach (var snapshot in snapshots)
         {
-            await _plugins.SaveAsync("a", 1, snapshot);
-            (await _plugins.LoadAsync("a"))!.Snapshot.ShouldBe(snapshot);
+            await Plugins.SaveAsync("a", 1, snapshot);
+            (await Plugins.LoadAsync("a"))!.Snapshot.ShouldBe(snapshot);
         }
 
-        (await _plugins.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, Day(1)), new Note("bad"))))
+        (await Plugins.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, Day(1)), new Note("bad"))))
             .Cause.Message.ShouldBe("the note is bad");
     }
 
@@ -81,22 +74,22 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
     {
         var (first, second) = (RandomBytes(4_000_000), RandomBytes(300_000));
 
-        await _plugins.SaveAsync("a", 1, first);
-        ((byte[])(await _plugins.LoadAsync("a"))!.Snapshot).SequenceEqual(first).ShouldBeTrue();
-        await _plugins.SaveAsync("a", 1, second);
-        ((byte[])(await _plugins.LoadAsync("a"))!.Snapshot).SequenceEqual(second).ShouldBeTrue();
-        (await _plugins.GetKeyKindsAsync()).ShouldBe("ccs");
+        await Plugins.SaveAsync("a", 1, first);
+        ((byte[])(await Plugins.LoadAsync("a"))!.Snapshot).SequenceEqual(first).ShouldBeTrue();
+        await Plugins.SaveAsync("a", 1, second);
+        ((byte[])(await Plugins.LoadAsync("a"))!.Snapshot).SequenceEqual(second).ShouldBeTrue();
+        (await Plugins.GetKeyKindsAsync()).ShouldBe("ccs");
 
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("a", SnapshotSelectionCriteria.Latest));
-        (await _plugins.GetKeyKindsAsync()).ShouldBeEmpty();
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("a", SnapshotSelectionCriteria.Latest));
+        (await Plugins.GetKeyKindsAsync()).ShouldBeEmpty();
     }
 
     [Fact]
     public async Task A_failed_save_keeps_the_earlier_snapshot_and_deletes_its_chunks()
     {
-        var (node, writes) = (new InterceptedNode(shared.Node), 0);
-        await _plugins.SaveAsync("a", 1, "earlier", Day(1));
-        await using var failing = new Plugins(node.Store, _plugins.KeyPrefix);
+        var (node, writes) = (new InterceptedNode(Shared.Node), 0);
+        await Plugins.SaveAsync("a", 1, "earlier", Day(1));
+        await using var failing = new PluginSystem(node.Store, Plugins.KeyPrefix);
         node.OnWrite = send => ++writes == 3 ? throw new QuorumException(QuorumError.NoSpace, "no space") : send();
 
         await failing.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, Day(2)), new byte[1 << 20]));
@@ -110,16 +103,16 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
     [InlineData(false)]
     public async Task The_chunks_of_a_crashed_process_are_deleted_by_the_next_save_or_by_a_sweep(bool savesAgain)
     {
-        var (node, writes) = (new InterceptedNode(shared.Node), 0);
-        await using (var crashing = new Plugins(node.Store, _plugins.KeyPrefix))
+        var (node, writes) = (new InterceptedNode(Shared.Node), 0);
+        await using (var crashing = new PluginSystem(node.Store, Plugins.KeyPrefix))
         {
             node.OnWrite = send => ++writes >= 4 ? throw new QuorumException(QuorumError.Stopped, "stopped") : send();
             await crashing.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, Day(1)), new byte[1 << 20]));
         }
 
-        (await _plugins.GetKeyKindsAsync()).ShouldBe("cccu");
-        await using var next = new Plugins(
-            shared.Store, _plugins.KeyPrefix, savesAgain ? "" : "akka.persistence.snapshot-store.actorquorum.abandoned-after = 100ms");
+        (await Plugins.GetKeyKindsAsync()).ShouldBe("cccu");
+        await using var next = new PluginSystem(
+            Shared.Store, Plugins.KeyPrefix, savesAgain ? "" : "akka.persistence.snapshot-store.actorquorum.abandoned-after = 100ms");
         (await next.LoadAsync("a")).ShouldBeNull();
         if (savesAgain) await next.SaveAsync("a", 2, new byte[300_000]);
 
@@ -137,6 +130,6 @@ public sealed class SnapshotStoreTests(SharedNode shared) : IAsyncLifetime
 
     private async Task SaveFiveAsync()
     {
-        for (var i = 1; i <= 5; i++) await _plugins.SaveAsync("a", i, $"s{i}", Day(i));
+        for (var i = 1; i <= 5; i++) await Plugins.SaveAsync("a", i, $"s{i}", Day(i));
     }
 }

@@ -9,15 +9,8 @@ using Akka.Persistence.Query;
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
 /// <summary>Pins format 1. Never change these bytes: add a new format instead.</summary>
-[Collection(nameof(SharedNode))]
-public sealed class StoredFormatTests(SharedNode shared) : IAsyncLifetime
+public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared)
 {
-    private readonly Plugins _plugins = new(shared.Store, settings: NoteSerializer.Settings);
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync() => await _plugins.DisposeAsync();
-
     /// <summary>The kind of each key, the rest of the key, and the value.</summary>
     private static (char Kind, string Key, string Value)[] Written =>
     [
@@ -38,12 +31,12 @@ public sealed class StoredFormatTests(SharedNode shared) : IAsyncLifetime
     ];
 
     [Fact]
-    public async Task The_plugins_write_the_documented_bytes()
+    public async Task ThePlugins_write_the_documented_bytes()
     {
-        await _plugins.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
-        await _plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));
+        await Plugins.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
+        await Plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));
 
-        (await shared.Store.RangeAsync(StoreRange.StartingWith(_plugins.Root))).Entries
+        (await Shared.Store.RangeAsync(StoreRange.StartingWith(Plugins.Root))).Entries
             .Select(entry => (Convert.ToHexString(entry.Key.Span), Convert.ToHexString(WithFixedTimes(entry).Span)))
             .ShouldBe(Written.Select(row => (Convert.ToHexString(GetKey(row.Kind, row.Key)), Convert.ToHexString(Parse(row.Value)))));
         KeyName.Of("\ud800").Span.ToArray().ShouldBe(Parse("03 ff d800"));
@@ -55,18 +48,18 @@ public sealed class StoredFormatTests(SharedNode shared) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_plugins_read_the_documented_bytes()
+    public async Task ThePlugins_read_the_documented_bytes()
     {
         var revision = await PutAsync([.. Written, .. Chunked]);
 
-        var replay = await _plugins.ReplayAsync("a");
+        var replay = await Plugins.ReplayAsync("a");
 
         replay.Events.Select(next => (next.SequenceNr, Text(next.Payload), next.Timestamp, next.WriterGuid, next.Manifest))
             .ShouldBe([(1, "hi", 300, "w", "m"), (2, "yo", 301, "w", "m")]);
-        (await _plugins.ToListAsync(_plugins.Queries.CurrentEventsByTag("t", null))).Select(found => ((Sequence)found.Offset).Value)
+        (await Plugins.ToListAsync(Plugins.Queries.CurrentEventsByTag("t", null))).Select(found => ((Sequence)found.Offset).Value)
             .ShouldBe([Math.Min(revision, 1024) << 21, (Math.Min(revision, 1024) << 21) + 1]);
-        Text((await _plugins.LoadAsync("a"))!.Snapshot).ShouldBe("big");
-        Text((await _plugins.LoadAsync("a", to: 2))!.Snapshot).ShouldBe("hi");
+        Text((await Plugins.LoadAsync("a"))!.Snapshot).ShouldBe("big");
+        Text((await Plugins.LoadAsync("a", to: 2))!.Snapshot).ShouldBe("hi");
 
         static string Text(object bytes) => Encoding.UTF8.GetString((byte[])bytes);
     }
@@ -79,24 +72,24 @@ public sealed class StoredFormatTests(SharedNode shared) : IAsyncLifetime
     {
         await PutAsync([Written[2], Written[1] with { Value = value }]);
 
-        (await Should.ThrowAsync<InvalidDataException>(() => _plugins.ReplayAsync("a"))).Message.ShouldContain(problem);
+        (await Should.ThrowAsync<InvalidDataException>(() => Plugins.ReplayAsync("a"))).Message.ShouldContain(problem);
     }
 
     private static byte[] Parse(string hex) => Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal));
 
     private Bytes WithFixedTimes(StoreEntry entry)
     {
-        if (entry.Key.Span[_plugins.Root.Length] != 'e') return entry.Value;
+        if (entry.Key.Span[Plugins.Root.Length] != 'e') return entry.Value;
         var record = EventRecord.Decode(entry.ToMessage());
         return (record with { Events = [.. record.Events.Select((next, i) => next with { Timestamp = 300 + i })] }).Encode().Memory;
     }
 
-    private byte[] GetKey(char kind, string rest) => [.. Encoding.UTF8.GetBytes(_plugins.Root + kind), .. Parse(rest)];
+    private byte[] GetKey(char kind, string rest) => [.. Encoding.UTF8.GetBytes(Plugins.Root + kind), .. Parse(rest)];
 
     private async Task<long> PutAsync((char Kind, string Key, string Value)[] rows)
     {
         var txn = new StoreTransaction();
         foreach (var (kind, key, value) in rows) txn = txn.Put(GetKey(kind, key), Parse(value));
-        return (await shared.Store.CommitAsync(txn)).Revision;
+        return (await Shared.Store.CommitAsync(txn)).Revision;
     }
 }

@@ -12,12 +12,12 @@ using Akka.Streams.Dsl;
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
 /// <summary>An actor system that is set up with plain HOCON. A test talks to its plugins as a persistent actor would.</summary>
-internal sealed class Plugins : IAsyncDisposable
+internal sealed class PluginSystem : IAsyncDisposable
 {
     private readonly QuorumStore _store;
     private readonly Lazy<ActorMaterializer> _materializer;
 
-    public Plugins(QuorumStore store, string? keyPrefix = null, string settings = "")
+    public PluginSystem(QuorumStore store, string? keyPrefix = null, string settings = "")
     {
         (_store, KeyPrefix) = (store, keyPrefix ?? Guid.NewGuid().ToString("n")[..8]);
         var config = ConfigurationFactory.ParseString($$"""
