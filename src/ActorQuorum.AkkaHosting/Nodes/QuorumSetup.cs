@@ -25,7 +25,8 @@ public sealed class QuorumSetup : Setup
     }
 
     /// <summary>
-    /// Creates the setup for a program without an embedded node. Leases are supported, but quorum singletons and health checks are not.
+    /// Creates the setup for a program without an embedded node. Leases and persistence are supported, but quorum singletons and health
+    /// checks are not.
     /// </summary>
     /// <param name="store">The store of a <c>QuorumClient</c>. Dispose the client after the actor system has terminated.</param>
     public QuorumSetup(QuorumStore store)

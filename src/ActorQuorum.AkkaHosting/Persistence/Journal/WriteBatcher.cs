@@ -8,7 +8,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     /// <summary>Writes are combined up to this size. A larger write gets its own transaction.</summary>
     public const int MaxBatchBytes = 256 << 10;
 
-    private const int MaxSenders = 4;
+    private const int MaxSenders = 8;
     private const long MaxQueuedBytes = 256 << 20;
 
     private readonly Queue<RecordWrite> _queue = new();
