@@ -15,6 +15,7 @@ const string Usage = """
       snapshot [MIB]       elections, timer delay and memory during a snapshot of MIB MiB under load (default 1024)
       idle                 CPU and memory use of an idle node
       failover [KILLS]     time from kill -9 of the leader to the next successful write (default 40 kills)
+      once [KILLS]         failed and doubled writes of 64 etcd clients on the followers while the leader is killed (default 100 kills)
       singleton [KILLS [quorum|tuned|default]]
                            time from kill -9 of an Akka.NET singleton's process until its successor replies (default 10 kills)
       join [ENTRIES [SECONDS [log|snapshot]]]
@@ -49,6 +50,8 @@ switch (args)
     case ["idle"]: await IdleBenchmark.RunAsync(); return 0;
     case ["failover"]: await FailoverBenchmark.RunAsync(40); return 0;
     case ["failover", var kills]: await FailoverBenchmark.RunAsync(Number(kills)); return 0;
+    case ["once"]: await ExactlyOnceBenchmark.RunAsync(100); return 0;
+    case ["once", var kills]: await ExactlyOnceBenchmark.RunAsync(Number(kills)); return 0;
     case ["singleton"]: await SingletonBenchmark.RunAsync("quorum", 10); return 0;
     case ["singleton", var kills]: await SingletonBenchmark.RunAsync("quorum", Number(kills)); return 0;
     case ["singleton", var kills, var kind and ("quorum" or "tuned" or "default")]:
@@ -87,6 +90,7 @@ switch (args)
         await JournalBenchmark.RunAsync(5);
         await LockBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);
+        await ExactlyOnceBenchmark.RunAsync(100);
         await VoteBenchmark.RunAsync(20);
         await IdleBenchmark.RunAsync();
         await JoinBenchmark.RunAsync(1_000_000, 20);
