@@ -1,4 +1,4 @@
-using System.Threading.Channels;
+using System.Collections.Concurrent;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Parsing;
@@ -9,47 +9,52 @@ namespace ActorQuorum.Cli.Logging;
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
     private const int MaxQueuedEvents = 4096;
-    private static readonly TimeSpan FlushTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly MessageTemplate DroppedTemplate =
         new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow");
 
-    private readonly Channel<LogEvent> _queue =
-        Channel.CreateBounded<LogEvent>(new BoundedChannelOptions(MaxQueuedEvents) { SingleReader = true });
+    // Not a channel, whose reader is woken by the thread pool. A starved pool would cost the last lines before a stop.
+#pragma warning disable CA2213 // Other threads may still log. The collection needs no disposal, because it uses no wait handle.
+    private readonly BlockingCollection<LogEvent> _queue = new(MaxQueuedEvents);
+#pragma warning restore CA2213
+    private readonly TimeSpan _flushTimeout;
 
     private readonly ILogEventSink _inner;
     private readonly Thread _thread;
     private int _dropped;
 
-    public BackgroundSink(ILogEventSink inner)
+    public BackgroundSink(ILogEventSink inner, TimeSpan flushTimeout)
     {
-        _inner = inner;
+        (_inner, _flushTimeout) = (inner, flushTimeout);
         _thread = new Thread(Write) { IsBackground = true, Name = "log" };
         _thread.Start();
     }
 
     public void Emit(LogEvent logEvent)
     {
-        if (!_queue.Writer.TryWrite(logEvent))
-            Interlocked.Increment(ref _dropped);
+        try
+        {
+            if (!_queue.TryAdd(logEvent)) Interlocked.Increment(ref _dropped);
+        }
+        catch (InvalidOperationException)
+        {
+            // The log is closed.
+        }
     }
 
     public void Dispose()
     {
-        _queue.Writer.TryComplete();
-        if (_thread.Join(FlushTimeout))
+        _queue.CompleteAdding();
+        if (_thread.Join(_flushTimeout))
             (_inner as IDisposable)?.Dispose();
     }
 
     private void Write()
     {
-        while (_queue.Reader.WaitToReadAsync().AsTask().GetAwaiter().GetResult())
+        foreach (var logEvent in _queue.GetConsumingEnumerable())
         {
-            while (_queue.Reader.TryRead(out var logEvent))
-            {
-                _inner.Emit(logEvent);
-                if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
-                    _inner.Emit(Dropped(logEvent.Timestamp, dropped));
-            }
+            _inner.Emit(logEvent);
+            if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
+                _inner.Emit(Dropped(logEvent.Timestamp, dropped));
         }
     }
 

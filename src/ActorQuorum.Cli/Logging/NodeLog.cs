@@ -11,6 +11,10 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>Creates a node's log: the console, and a file if one is configured, each as text or JSON.</summary>
 internal static class NodeLog
 {
+    // How long a stop waits for the last lines. A stopped terminal never takes them.
+    private static readonly TimeSpan s_consoleFlushTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_fileFlushTimeout = TimeSpan.FromSeconds(10);
+
     public static Logger Create(NodeOptions options, bool debug) => Create(options.Logging, () => options.Name, debug);
 
     /// <remarks><paramref name="name"/> supplies the node name for events that do not have their own.</remarks>
@@ -22,10 +26,10 @@ internal static class NodeLog
         foreach (var (source, level) in LogCategories.GetOverrides(logging.Levels))
             log.MinimumLevel.Override(source, level);
 
-        WriteTo(log, to => to.Console(CreateFormatter(logging.ConsoleFormat, Palette.IsEnabled)));
+        WriteTo(log, s_consoleFlushTimeout, to => to.Console(CreateFormatter(logging.ConsoleFormat, Palette.IsEnabled)));
         if (logging.File is { } file)
         {
-            WriteTo(log, to => to.File(
+            WriteTo(log, s_fileFlushTimeout, to => to.File(
                 CreateFormatter(file.Format, coloured: false), file.Path,
                 fileSizeLimitBytes: file.SizeLimitBytes, rollOnFileSizeLimit: true, retainedFileCountLimit: file.Keep,
                 hooks: new PrivateLogFiles()));
@@ -34,8 +38,8 @@ internal static class NodeLog
         return log.CreateLogger();
     }
 
-    private static void WriteTo(LoggerConfiguration log, Action<LoggerSinkConfiguration> sink) =>
-        log.WriteTo.Sink(LoggerSinkConfiguration.Wrap(inner => new BackgroundSink(inner), sink));
+    private static void WriteTo(LoggerConfiguration log, TimeSpan flushTimeout, Action<LoggerSinkConfiguration> sink) =>
+        log.WriteTo.Sink(LoggerSinkConfiguration.Wrap(inner => new BackgroundSink(inner, flushTimeout), sink));
 
     private static ITextFormatter CreateFormatter(LogFormat format, bool coloured) =>
         format == LogFormat.Json ? new JsonFormatter(renderMessage: true) : new LogLineFormatter(coloured);

@@ -96,7 +96,7 @@ public sealed partial class BadSnapshotTests : IDisposable
         await node.DisposeAsync();
         var newest = Snapshots(node).Order(StringComparer.Ordinal).Last();
         var bytes = await File.ReadAllBytesAsync(newest);
-        bytes[bytes.Length / 2] ^= 16;
+        bytes[bytes.AsSpan().IndexOf("value"u8)] ^= 16;
         await File.WriteAllBytesAsync(newest, bytes);
 
         var result = await CliProcess.RunAsync("run", "-c", node.ConfigFile);

@@ -51,11 +51,11 @@ public sealed class PackageTests : IDisposable
 
     private string In(string name) => Path.Combine(_folder.FullName, name);
 
-    /// <summary>Runs a dotnet command with build servers disabled, because they would keep its output pipes open.</summary>
+    /// <summary>Runs a dotnet command without reusable build nodes, because they would keep its output pipes open.</summary>
     private async Task<string> DotnetAsync(params IEnumerable<string> arguments)
     {
         await using var process = CliProcess.StartProgram(
-            "env", ["-C", _folder.FullName, "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false", "dotnet", .. arguments]);
+            "env", ["-C", _folder.FullName, "MSBUILDDISABLENODEREUSE=1", "dotnet", .. arguments]);
         (await process.WaitForExitAsync(s_timeout)).ShouldBe(0, process.ToString());
         return process.Output.Trim();
     }

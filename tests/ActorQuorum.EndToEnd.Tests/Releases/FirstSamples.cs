@@ -29,7 +29,7 @@ public sealed class FirstSamples : IAsyncLifetime
 
         // The libraries were built with the tests, in the same configuration.
         await using var build = CliProcess.StartProgram(
-            "dotnet", "build", solution, "-c", Configuration, "--no-dependencies", "--disable-build-servers", "-m:1",
+            "dotnet", "build", solution, "-c", Configuration, "--no-dependencies", "-nodeReuse:false", "-m:1",
             "-p:ShouldUnsetParentConfigurationAndPlatform=false");
         (await build.WaitForExitAsync(TimeSpan.FromMinutes(10))).ShouldBe(0, build.ToString());
         BuildOutput = build.Output;

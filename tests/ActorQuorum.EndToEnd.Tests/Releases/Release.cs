@@ -13,7 +13,7 @@ internal sealed record Release(string Commit, string Command, int Level)
 {
     /// <summary>All releases, oldest first.</summary>
     public static readonly IReadOnlyList<Release> All =
-        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a62e87e0", "aq", 2)];
+        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a62e87e0", "aq", 2), new("a8279cea", "aq", 3)];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
@@ -51,7 +51,7 @@ internal sealed record Release(string Commit, string Command, int Level)
             // A security advisory about one of its packages must not keep an old release from building.
             await using var build = CliProcess.StartProgram(
                 "dotnet", "build", Path.Combine(source.FullName, "src", "ActorQuorum.Cli"), "-c", "Release", "-o", $"{output}.tmp",
-                "--disable-build-servers", "-p:RunAnalyzers=false", "-p:NuGetAudit=false");
+                "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:NuGetAudit=false");
             (await build.WaitForExitAsync(s_buildTimeout)).ShouldBe(0, build.ToString());
             Directory.Move($"{output}.tmp", output);
             return library;
