@@ -30,7 +30,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     {
         var unreachable = GetUnreachable();
         Volatile.Write(ref _unreachableAtDecision, unreachable);
-        return !membership.Removed.IsCancellationRequested && unreachable.All(membership.IsRecorded);
+        return !membership.IsRemoved && unreachable.All(membership.IsRecorded);
     }
 
     /// <summary>Acquires the lock and records the decision. The lock excludes resolvers of releases that do not read the record.</summary>
@@ -89,7 +89,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(release);
         deadline.CancelAfter(timeout);
-        while (!membership.Removed.IsCancellationRequested)
+        while (!membership.IsRemoved)
         {
             try
             {

@@ -22,6 +22,7 @@ internal sealed class ClusterMembership : IExtension
     private readonly Lazy<RemovalRecord>? _record;
     private readonly ConcurrentDictionary<UniqueAddress, bool> _unrecorded = new();
     private readonly CancellationTokenSource _removed = new();
+    private volatile Func<bool>? _hasExpired;
     private int _hasLoggedRemoval;
     private int _hasLoggedDenial;
 
@@ -45,6 +46,9 @@ internal sealed class ClusterMembership : IExtension
     /// <summary>Cancelled when this member is downed or removed. It is never cancelled in a system without Akka.Cluster.</summary>
     public CancellationToken Removed => _removed.Token;
 
+    /// <summary>Like <see cref="Removed"/>, but also checks the clock, because timers fire late after a pause.</summary>
+    public bool IsRemoved => Removed.IsCancellationRequested || (_hasExpired?.Invoke() ?? false);
+
     public Cluster Cluster => Cluster.Get(_system);
 
     public static ClusterMembership For(ActorSystem system) => system.WithExtension<ClusterMembership, Provider>();
@@ -62,12 +66,12 @@ internal sealed class ClusterMembership : IExtension
     /// <exception cref="QuorumException">The store did not answer. Retrying is safe.</exception>
     public async Task<bool> TryRecordAsync(IEnumerable<UniqueAddress> members, CancellationToken cancellationToken)
     {
-        if (_record is null) return !Removed.IsCancellationRequested;
+        if (_record is null) return !IsRemoved;
 
         // A resolver that downs all members affects only its own side of a partition. So a downed member must not record others.
-        string[] ids = Removed.IsCancellationRequested ? [] : [.. members.Select(GetId)];
+        string[] ids = IsRemoved ? [] : [.. members.Select(GetId)];
         if (!await _record.Value.TryAddAsync(ids, cancellationToken).ConfigureAwait(false)) DownSelf();
-        return !Removed.IsCancellationRequested;
+        return !IsRemoved;
     }
 
     /// <summary>Records a member's removal with the next periodic check.</summary>
@@ -77,6 +81,9 @@ internal sealed class ClusterMembership : IExtension
     }
 
     public void MarkRemoved() => _ = _removed.CancelAsync();
+
+    /// <summary>Treats this member as removed once the condition is true. It must then stay true.</summary>
+    public void RemoveWhen(Func<bool> hasExpired) => _hasExpired = hasExpired;
 
     /// <summary>The id includes the system's uid, so a process that restarts on the same port is a different member.</summary>
     private static string GetId(UniqueAddress member) =>

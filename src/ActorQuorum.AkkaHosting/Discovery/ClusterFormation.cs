@@ -1,0 +1,138 @@
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using Akka;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Discovery;
+
+/// <summary>
+/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/guides/form-an-akka-cluster.md). Two rules prevent a second
+/// cluster. A process has a key from before it asks to join until after it has stopped. A process founds a cluster only if its key is the
+/// first one.
+/// </summary>
+#pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
+internal sealed class ClusterFormation : IExtension
+#pragma warning restore CA1001
+{
+    private readonly Cluster _cluster;
+    private readonly QuorumStore _store;
+    private readonly TimeSpan _timeToLive;
+    private readonly MemberKeys _keys;
+    private readonly JoinWait _waiting;
+    private readonly CancellationTokenSource _stopping = new();
+    private MemberLease? _lease;
+
+    public ClusterFormation(ExtendedActorSystem system, TimeSpan timeToLive)
+    {
+        (_cluster, _store, _timeToLive) = (Cluster.Get(system), QuorumSetup.GetStore(system), timeToLive);
+        (_keys, _waiting) = (new(_store, _cluster.SelfAddress), new(_cluster));
+
+        var shutdown = CoordinatedShutdown.Get(system);
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "quorum-stop-joining", () =>
+        {
+            _ = _stopping.CancelAsync();
+            return Task.FromResult(Done.Instance);
+        });
+
+        // Singletons and shards have stopped by this phase, and an embedded node is still running.
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "quorum-member-key", async () =>
+        {
+            if (_cluster.IsTerminated) await ReleaseAsync().ConfigureAwait(false);
+            return Done.Instance;
+        });
+        _ = ReleaseAfterTerminationAsync(Task.Run(RunAsync));
+    }
+
+    private ExtendedActorSystem System => _cluster.System;
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            var contact = await JoinAsync().ConfigureAwait(false);
+            if (_lease is { } lease) await new MemberWatch(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
+
+            // This system keeps running outside the cluster, and must not block a new one.
+            if (!_cluster.Settings.RunCoordinatedShutdownWhenDown) await ReleaseAsync().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The shutdown releases the key.
+        }
+#pragma warning disable CA1031 // Without this loop, the process would wait forever or run unchecked.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            System.Log.Error(error, "Shutting down, because the quorum's cluster formation failed");
+            _ = CoordinatedShutdown.Get(System).Run(CoordinatedShutdown.ClusterJoinUnsuccessfulReason.Instance);
+        }
+    }
+
+    /// <returns>The member that let this process join, or null if this process founded the cluster.</returns>
+    private async Task<Contact?> JoinAsync()
+    {
+        while (true)
+        {
+            var reason = $"the keys under {_keys.Prefix} belong to processes that are starting, or that ended and have not expired yet";
+            try
+            {
+                var (count, contacts) = await _keys.ReadAsync(_stopping.Token).ConfigureAwait(false);
+                if (count == 0 || contacts.Length > 0)
+                {
+                    var attempt = new JoinAttempt(_cluster, _keys, _waiting);
+                    if (await TryJoinAsync(attempt, isFounder: count == 0).ConfigureAwait(false)) return attempt.Contact;
+                }
+            }
+            catch (QuorumException error)
+            {
+                reason = $"the keys under {_keys.Prefix} cannot be read or written: {error.Message}";
+            }
+
+            await ReleaseAsync().ConfigureAwait(false);
+            await _waiting.PauseAsync(reason, _stopping.Token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Each attempt has its own lease. Revoking it also undoes a write whose outcome is unknown.</summary>
+    /// <exception cref="QuorumException">The key was not acknowledged, so this process has not asked to join.</exception>
+    private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool isFounder)
+    {
+        var time = QuorumSetup.GetLockOptions(System).Time;
+        var lease = _lease = new(System, await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false));
+        if (!isFounder) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
+        else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
+
+        // The answer may be old, for example after a pause.
+        if (lease.WasAtRisk) return false;
+        lease.AbortSystemWhenLost();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.AtRisk);
+        try
+        {
+            limit.Token.ThrowIfCancellationRequested();
+            if (isFounder) System.Log.Info("Founding the Akka.Cluster, because the quorum has no keys under {0}", _keys.Prefix);
+            await (isFounder ? attempt.FoundAsync(limit.Token) : attempt.JoinAsync(limit.Token)).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is QuorumException or OperationCanceledException)
+        {
+            _stopping.Token.ThrowIfCancellationRequested();
+            System.Log.Debug("Cancelling the attempt to join, because the quorum does not answer: {0}", error.Message);
+        }
+
+        return await attempt.EndAsync(_stopping.Token).ConfigureAwait(false);
+    }
+
+    private async Task ReleaseAfterTerminationAsync(Task run)
+    {
+        await System.WhenTerminated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ReleaseAsync().ConfigureAwait(false);
+    }
+
+    private async Task ReleaseAsync()
+    {
+        if (Interlocked.Exchange(ref _lease, null) is { } lease) await lease.DisposeAsync().ConfigureAwait(false);
+    }
+}

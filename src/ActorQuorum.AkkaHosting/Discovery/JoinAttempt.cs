@@ -1,0 +1,71 @@
+using Akka.Actor;
+using Akka.Cluster;
+
+namespace ActorQuorum.AkkaHosting.Discovery;
+
+/// <summary>Asks one member after another to let this process join. The process must have a key until the attempt has ended.</summary>
+/// <param name="cluster">The cluster extension.</param>
+/// <param name="keys">The keys of the cluster's processes.</param>
+/// <param name="waiting">Told what the attempt is waiting for.</param>
+internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait waiting)
+{
+    private static readonly TimeSpan s_timePerContact = TimeSpan.FromSeconds(2);
+
+    /// <summary>The member that was asked last, or null.</summary>
+    public Contact? Contact { get; private set; }
+
+    private bool HasJoined => !cluster.State.Members.IsEmpty;
+
+    /// <summary>Starts a new cluster.</summary>
+    public async Task FoundAsync(CancellationToken cancellationToken)
+    {
+        cluster.Join(cluster.SelfAddress);
+        while (!HasJoined) await waiting.PauseAsync("the new cluster is starting", cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns when this process has joined, or when no member is left.</summary>
+    /// <exception cref="QuorumException">The store did not answer.</exception>
+    public async Task JoinAsync(CancellationToken cancellationToken)
+    {
+        var (requests, askedAt) = (0, 0L);
+        while (!HasJoined)
+        {
+            var (_, contacts) = await keys.ReadAsync(cancellationToken).ConfigureAwait(false);
+            if (contacts.Length == 0 || HasJoined) return;
+            if (requests == 0 || TimeProvider.System.GetElapsedTime(askedAt) > s_timePerContact)
+            {
+                (Contact, askedAt) = (contacts[requests++ % contacts.Length], TimeProvider.System.GetTimestamp());
+                cluster.Join(Contact.Address);
+            }
+
+            await waiting.PauseAsync($"the member {Contact!.Address} does not answer", cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends the attempt, so that a late answer is ignored.</summary>
+    /// <returns>Whether this process has joined. If not, it cannot become a member without a new attempt.</returns>
+    public async Task<bool> EndAsync(CancellationToken cancellationToken)
+    {
+        if (HasJoined) return true;
+
+        // Akka has no method that cancels a join. It drops the current request when it gets a new one, and then rejects this address.
+        cluster.Join(cluster.SelfAddress.WithSystem($"{cluster.SelfAddress.System}-cancelled-join"));
+
+        // The cluster answers in order, so this state is from after the cancellation. Cluster.State can be older.
+        var isMember = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.System.SystemActorOf(Props.Create(() => new StateQuery(cluster, isMember)).WithDeploy(Deploy.Local));
+        return await isMember.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private sealed class StateQuery(Cluster cluster, TaskCompletionSource<bool> isMember) : UntypedActor
+    {
+        protected override void PreStart() => cluster.SendCurrentClusterState(Self);
+
+        protected override void OnReceive(object message)
+        {
+            if (message is not ClusterEvent.CurrentClusterState state) return;
+            isMember.SetResult(!state.Members.IsEmpty);
+            Context.Stop(Self);
+        }
+    }
+}

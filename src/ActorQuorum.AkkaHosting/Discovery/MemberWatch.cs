@@ -1,0 +1,63 @@
+using ActorQuorum.AkkaHosting.Membership;
+using Akka.Cluster;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Discovery;
+
+/// <summary>Offers a member as a contact, and downs it if it can no longer rely on its key.</summary>
+/// <param name="cluster">The cluster extension.</param>
+/// <param name="keys">The keys of the cluster's processes.</param>
+/// <param name="lease">The lease of this member's key.</param>
+/// <param name="contact">The member that let this one join, or null for the founder.</param>
+internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease lease, Contact? contact)
+{
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
+
+    private readonly ClusterMembership _membership = ClusterMembership.For(cluster.System);
+    private bool _isOffered;
+    private int _isDowned;
+
+    /// <summary>Runs until the cluster extension has stopped.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        _membership.RemoveWhen(() => lease.WasAtRisk);
+        lease.AtRisk.UnsafeRegister(_ => Down($"the quorum did not renew its key ({lease.Reason})"), null);
+        while (!cluster.IsTerminated)
+        {
+            try
+            {
+                if (await FindProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem) Down(problem);
+            }
+            catch (QuorumException error)
+            {
+                cluster.System.Log.Debug("Could not check this member's key in the quorum, retrying: {0}", error.Message);
+            }
+
+            await Task.Delay(s_checkInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
+    {
+        var key = keys.GetKey(lease.Id);
+        var check = _isOffered ? keys.ExistsAsync(key, cancellationToken) : keys.TryMarkJoinedAsync(lease.Id, cancellationToken);
+        if (!await check.ConfigureAwait(false)) return $"its key {key} was deleted from the quorum";
+        _isOffered = true;
+
+        // If the contact ended before it told the other members about this one, they would ignore this member forever.
+        return contact is not null && IsJoining() && !await keys.ExistsAsync(contact.Key, cancellationToken).ConfigureAwait(false)
+            && IsJoining()
+                ? $"the member {contact.Address} ended before the join was complete"
+                : null;
+    }
+
+    private bool IsJoining() => cluster.SelfMember.Status == MemberStatus.Joining;
+
+    private void Down(string reason)
+    {
+        _membership.MarkRemoved();
+        if (cluster.IsTerminated || Interlocked.Exchange(ref _isDowned, 1) != 0) return;
+        cluster.System.Log.Error("Downing {0}, because {1}. Restart the process to join again", cluster.SelfAddress, reason);
+        cluster.Down(cluster.SelfAddress);
+    }
+}

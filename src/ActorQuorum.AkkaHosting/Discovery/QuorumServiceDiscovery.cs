@@ -1,0 +1,58 @@
+using System.Net;
+using ActorQuorum.AkkaHosting.Discovery;
+using ActorQuorum.Stores;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Discovery;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>
+/// The Akka.Discovery method. HOCON files name this type, and Akka creates it once for each section. It registers this process at once.
+/// </summary>
+internal sealed class QuorumServiceDiscovery : ServiceDiscovery
+{
+    private const int MaxEntries = 10_000;
+    private const string Place = "the quorum's section of akka.discovery";
+
+    private readonly QuorumStore _store;
+
+    public QuorumServiceDiscovery(ExtendedActorSystem system, Config section)
+    {
+        _store = QuorumSetup.GetStore(system);
+        if (section.GetBoolean("read-only")) return;
+        new ServiceRegistration(
+            system,
+            section.GetString("service-name") is { Length: > 0 } service ? service : system.Name,
+            ServiceEndpoint.FromSettings(section, system.Provider.DefaultAddress, Place),
+            TimeToLiveSetting.Read(section, Place, new QuorumDiscoveryOptions().TimeToLive)).Start();
+    }
+
+    /// <summary>Returns the endpoints of a service, oldest first. The lookup's protocol is ignored.</summary>
+    /// <exception cref="QuorumException">The quorum did not answer in time. An outage never looks like an empty service.</exception>
+    public override async Task<Resolved> Lookup(Lookup lookup, TimeSpan resolveTimeout)
+    {
+        var page = await ReadAsync(lookup.ServiceName, resolveTimeout).ConfigureAwait(false);
+        var targets = page.Entries.OrderBy(entry => entry.CreateRevision).Select(ServiceEndpoint.TryParse).OfType<ServiceEndpoint>()
+            .Where(endpoint => string.IsNullOrEmpty(lookup.PortName) || endpoint.PortName is null || endpoint.PortName == lookup.PortName)
+            .Select(found => new ResolvedTarget(found.Host, found.Port, IPAddress.TryParse(found.Host, out var ip) ? ip : null));
+
+        // A process that restarted has two entries until the first one expires.
+        return new(lookup.ServiceName, targets.Distinct());
+    }
+
+    private async Task<StorePage> ReadAsync(string service, TimeSpan timeout)
+    {
+        using var deadline = new CancellationTokenSource(timeout);
+        try
+        {
+            var range = StoreRange.StartingWith(ServiceEndpoint.GetPrefix(service));
+            return await _store.RangeAsync(range, MaxEntries, cancellationToken: deadline.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException error)
+        {
+            throw new QuorumException(
+                QuorumError.TimedOut, $"the quorum did not list the service {service} within {timeout.TotalSeconds} s; try again", error);
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using System.Globalization;
+using Akka.Configuration;
+
+namespace ActorQuorum.AkkaHosting.Discovery;
+
+/// <summary>Reads and writes the <c>time-to-live</c> of a leased key in HOCON.</summary>
+internal static class TimeToLiveSetting
+{
+    private const string Name = "time-to-live";
+    private static readonly TimeSpan s_min = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
+
+    public static string ToHocon(TimeSpan value) => string.Create(CultureInfo.InvariantCulture, $"{Name} = {value.TotalMilliseconds:F0}ms");
+
+    /// <param name="section">The section, or null if it is missing.</param>
+    /// <param name="place">Names the section in the error.</param>
+    /// <param name="fallback">The default.</param>
+    /// <exception cref="ConfigurationException">The value is invalid.</exception>
+    public static TimeSpan Read(Config? section, string place, TimeSpan fallback)
+    {
+        if (section is null || !section.HasPath(Name)) return fallback;
+        try
+        {
+            if (section.GetTimeSpan(Name) is var value && value >= s_min && value <= s_max) return value;
+        }
+        catch (Exception error) when (error is FormatException or OverflowException or ArgumentException)
+        {
+            // The error below names the setting.
+        }
+
+        throw new ConfigurationException(
+            $"{Name} in {place} is '{section.GetString(Name)}': set it to a duration between 2 seconds and 1 day, such as 30s.");
+    }
+}
