@@ -34,11 +34,8 @@ builder.Services.AddAkka("shop", akka =>
         .WithQuorum()
         .WithQuorumLease(lease)
         .WithRemoting("127.0.0.1", ports + int.Parse(name[1..]))
-        .WithClustering(new ClusterOptions
-        {
-            SeedNodes = [.. Enumerable.Range(1, 3).Select(i => $"akka.tcp://shop@127.0.0.1:{ports + i}")],
-            SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease },
-        })
+        .WithClustering(new ClusterOptions { SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease } })
+        .WithQuorumClusterFormation()
         .WithQuorumSingleton<Billing>("billing", (_, _, _, token) => Props.Create(() => new Billing(name, token)))
         .WithActors((system, _) => system.ActorOf(Props.Create(() => new Members(name)), "members"));
 });
