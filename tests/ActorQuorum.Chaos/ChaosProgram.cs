@@ -1,3 +1,4 @@
+using ActorQuorum.Chaos.Banking;
 using ActorQuorum.Chaos.Checks;
 using ActorQuorum.Chaos.Driver;
 using ActorQuorum.Chaos.Faults;
@@ -6,7 +7,7 @@ using ActorQuorum.Chaos.Member;
 
 namespace ActorQuorum.Chaos;
 
-/// <summary>Partitions and pauses the processes of five-member Akka clusters, and checks what they did (docs/cluster-proof.md).</summary>
+/// <summary>Partitions, pauses and kills the processes of Akka clusters, and checks what they did (docs/cluster-proof.md).</summary>
 internal static class ChaosProgram
 {
     private const string Usage = """
@@ -14,6 +15,7 @@ internal static class ChaosProgram
           long DIRECTORY SEED CLUSTERS FAULTS   injects FAULTS random faults into each cluster
           short DIRECTORY SEED                  injects a few faults into one cluster with short timeouts
           report DIRECTORY                      checks the journals of an earlier run again
+          bank DIRECTORY SEED FAULTS PROGRAM    injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM
         A run needs Linux, an empty DIRECTORY, and the programs unshare, nsenter and ip.
         """;
 
@@ -31,6 +33,10 @@ internal static class ChaosProgram
                     directory, Enumerable.Range(seed, clusterCount), plan => plan.CreateLong(count), isFast: false));
             case ["short", var directory, var first] when IsEmpty(directory) && int.TryParse(first, out var seed):
                 return await Sandbox.RunAsync(args, () => RunAsync(directory, [seed], plan => plan.CreateShort(), isFast: true));
+            case ["bank", var directory, var first, var length, var program]
+                when IsEmpty(directory) && int.TryParse(first, out var seed) && int.TryParse(length, out var count) && File.Exists(program):
+                return await Sandbox.RunAsync(
+                    args, () => BankRun.RunAsync(Path.GetFullPath(directory), Path.GetFullPath(program), seed, count));
             case ["report", var directory] when !IsEmpty(directory):
                 return Report(directory);
             default:

@@ -7,10 +7,11 @@ namespace ActorQuorum.Chaos.Driver;
 /// A network namespace for each member, and a virtual cable between each pair. A member has one address for the Akka.Cluster and one for
 /// the quorum. A link is cut with a wrong hardware address, so its packets vanish without an error.
 /// </summary>
-internal sealed class Network : IDisposable
+internal sealed class Network(IReadOnlyList<int> members) : IDisposable
 {
     private const string WorkingAddress = "02:00:00:00:00:01";
     private const string BrokenAddress = "02:00:00:00:00:ff";
+    private const string DriverHost = "10.77.3.254";
 
     // Each of these processes keeps one namespace alive while its member restarts.
     private readonly Dictionary<int, Process> _holders = [];
@@ -19,9 +20,12 @@ internal sealed class Network : IDisposable
 
     public static string GetQuorumHost(int member) => $"10.77.2.{member}";
 
+    /// <summary>The address at which the driver reaches a member, after <see cref="ConnectDriverAsync"/>.</summary>
+    public static string GetServiceHost(int member) => $"10.77.3.{member}";
+
     public async Task StartAsync()
     {
-        foreach (var member in Fault.Members)
+        foreach (var member in members)
         {
             _holders[member] = Process.Start(
                 new ProcessStartInfo("unshare", ["--net", "sh", "-c", "echo; exec sleep infinity"]) { RedirectStandardOutput = true })!;
@@ -46,6 +50,17 @@ internal sealed class Network : IDisposable
         await CutAsync([], []);
     }
 
+    /// <summary>Connects the driver to every member. These links are never cut.</summary>
+    public async Task ConnectDriverAsync()
+    {
+        await RunIpAsync(new("ip", ["-batch", "-"]), "the driver", members.SelectMany(member => new[]
+        {
+            $"link add member{member} up type veth peer name driver netns {_holders[member].Id}",
+            $"address add {DriverHost} peer {GetServiceHost(member)} dev member{member}",
+        }));
+        await ConfigureAsync(member => ["link set driver up", $"address add {GetServiceHost(member)} peer {DriverHost} dev driver"]);
+    }
+
     /// <summary>Cuts the given links, and repairs all others.</summary>
     public Task CutAsync(Link[] clusterCuts, Link[] quorumCuts) => ConfigureAsync(member => GetOthers(member).SelectMany(other =>
     {
@@ -55,9 +70,28 @@ internal sealed class Network : IDisposable
             + $"lladdr {(route.Cuts.Contains(link) ? BrokenAddress : WorkingAddress)}");
     }));
 
-    /// <summary>Returns a command that runs in the member's namespace.</summary>
-    public ProcessStartInfo Enter(int member, IEnumerable<string> command) =>
-        new("nsenter", [$"--net=/proc/{_holders[member].Id}/ns/net", .. command]);
+    /// <summary>Returns the settings of a quorum that has a node in each member.</summary>
+    public string GetQuorumSettings()
+    {
+        var nodes = members.Select(member =>
+            $$"""n{{member}} { peer = "{{GetQuorumHost(member)}}:7101", client = "{{GetQuorumHost(member)}}:2391" }""");
+        return $$"""
+            actorquorum {
+              cluster { id = chaos, members { {{string.Join(", ", nodes)}} } }
+              peers.insecure = true
+              election { heartbeat = 300ms, timeout = 1s }
+              storage.segment-size = 1MiB
+            }
+            """;
+    }
+
+    /// <summary>Starts a command in the member's namespace. Its output goes to the file <c>NAME.log</c> in the directory.</summary>
+    public Process Run(int member, string name, string directory, IEnumerable<string> command)
+    {
+        var start = Enter(member, ["sh", "-c", $"exec \"$@\" </dev/null >{name}.log 2>&1", "sh", .. command]);
+        start.WorkingDirectory = directory;
+        return Process.Start(start)!;
+    }
 
     public void Dispose()
     {
@@ -68,16 +102,21 @@ internal sealed class Network : IDisposable
         }
     }
 
-    private static IEnumerable<int> GetOthers(int member) => Fault.Members.Where(other => other != member);
-
-    private Task ConfigureAsync(Func<int, IEnumerable<string>> getCommands) => Task.WhenAll(Fault.Members.Select(async member =>
+    private static async Task RunIpAsync(ProcessStartInfo start, string owner, IEnumerable<string> commands)
     {
-        var start = Enter(member, ["ip", "-batch", "-"]);
         start.RedirectStandardInput = true;
         using var ip = Process.Start(start)!;
-        foreach (var command in getCommands(member)) await ip.StandardInput.WriteLineAsync(command);
+        foreach (var command in commands) await ip.StandardInput.WriteLineAsync(command);
         ip.StandardInput.Close();
         await ip.WaitForExitAsync();
-        if (ip.ExitCode != 0) throw new IOException($"ip could not configure the network of member {member}.");
-    }));
+        if (ip.ExitCode != 0) throw new IOException($"ip could not configure the network of {owner}.");
+    }
+
+    private IEnumerable<int> GetOthers(int member) => members.Where(other => other != member);
+
+    private ProcessStartInfo Enter(int member, IEnumerable<string> command) =>
+        new("nsenter", [$"--net=/proc/{_holders[member].Id}/ns/net", .. command]);
+
+    private Task ConfigureAsync(Func<int, IEnumerable<string>> getCommands) =>
+        Task.WhenAll(members.Select(member => RunIpAsync(Enter(member, ["ip", "-batch", "-"]), $"member {member}", getCommands(member))));
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using ActorQuorum.Chaos.Faults;
 using ActorQuorum.Chaos.Histories;
 
@@ -19,7 +18,7 @@ internal sealed class ProcessCluster : IDisposable
         Journal = new(Path.Combine(directory, $"driver{Journal.Extension}"));
     }
 
-    public Network Network { get; } = new();
+    public Network Network { get; } = new(Fault.Members);
 
     /// <summary>The driver's own journal.</summary>
     public Journal Journal { get; }
@@ -29,17 +28,8 @@ internal sealed class ProcessCluster : IDisposable
     public static async Task<ProcessCluster> CreateAsync(string directory, bool isFast)
     {
         Directory.CreateDirectory(directory);
-        var members = Fault.Members.Select(member =>
-            $$"""n{{member}} { peer = "{{Network.GetQuorumHost(member)}}:7101", client = "{{Network.GetQuorumHost(member)}}:2391" }""");
-        await File.WriteAllTextAsync(Path.Combine(directory, "cluster.conf"), $$"""
-            actorquorum {
-              cluster { id = chaos, members { {{string.Join(", ", members)}} } }
-              peers.insecure = true
-              election { heartbeat = 300ms, timeout = 1s }
-              storage.segment-size = 1MiB
-            }
-            """);
         var cluster = new ProcessCluster(directory, isFast);
+        await File.WriteAllTextAsync(Path.Combine(directory, "cluster.conf"), cluster.Network.GetQuorumSettings());
         await cluster.Network.StartAsync();
         return cluster;
     }
@@ -91,13 +81,12 @@ internal sealed class ProcessCluster : IDisposable
     {
         var name = $"n{member}-{++_starts}";
         var seeds = (isFounder ? [member] : Fault.Members.Except([member])).Select(Network.GetClusterHost);
-        var start = Network.Enter(member,
+        var process = Network.Run(member, name, _directory,
         [
-            "sh", "-c", $"exec \"$@\" </dev/null >{name}.log 2>&1", "sh", .. Sandbox.Command, "member", "--cluster=cluster.conf",
+            .. Sandbox.Command, "member", "--cluster=cluster.conf",
             $"--actorquorum:node:name=n{member}", $"--actorquorum:node:data-dir=data/n{member}", $"--journal={name}{Journal.Extension}",
             $"--host={Network.GetClusterHost(member)}", $"--seeds={string.Join(',', seeds)}", $"--fast={_isFast}",
         ]);
-        start.WorkingDirectory = _directory;
-        _processes.Add(new(member, name, isFounder, Process.Start(start)!));
+        _processes.Add(new(member, name, isFounder, process));
     }
 }

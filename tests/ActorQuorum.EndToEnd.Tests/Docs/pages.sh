@@ -30,6 +30,14 @@ case $page in
     stop n2
     cp config/cluster.conf .
     start 'aq run' n1 '→ Leader' ;;
+  docs/guides/build-a-bank.md)
+    replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
+    start Bank.dll bank 'n3 is starting'
+    for port in 5001 5002 5003; do eventually curl 127.0.0.1:$port/cluster; done
+    run 5001 accepted
+    run 5002 accepted
+    run 5003 '"balance":700'
+    skip 'bank-run' 'it takes minutes, and BankTests covers it' ;;
   docs/guides/change-the-members.md)
     cp hocon-1 n4.conf
     steady_leader cluster.conf n4.conf
@@ -65,6 +73,11 @@ case $page in
     run /ready Healthy
     run /v3/kv/range aGVsbG8=
     start csharp-7 akka Leader ;;
+  docs/guides/form-an-akka-cluster.md)
+    start csharp-1 app 'this process is a member'
+    stop app
+    one_node
+    start csharp-2 client 'this process is a member, and finds' ;;
   docs/guides/monitor-a-cluster.md | docs/guides/use-a-lock.md | docs/reference/etcd-api.md)
     one_node ;;
   docs/guides/protect-an-akka-cluster.md)
