@@ -9,6 +9,7 @@ can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 
 # With the default timeout, a short stall on a busy machine causes an election.
 steady_leader() { echo 'actorquorum.election.timeout = 2s' | tee -a "$@" >/dev/null; }
 has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
+transfer_answers() { curl -w '%{http_code}' -X PUT "127.0.0.1:5001/accounts/ann/transfers/$2" | grep -x "$1"; }
 
 case $page in
   README.md)
@@ -33,10 +34,13 @@ case $page in
   docs/guides/build-a-bank.md)
     replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
     start Bank.dll bank 'n3 is starting'
-    for port in 5001 5002 5003; do eventually curl 127.0.0.1:$port/cluster; done
+    replace '--retry 20' '--retry 100 --retry-delay 1 --retry-all-errors'
     run 5001 accepted
     run 5002 accepted
     run 5003 '"balance":700'
+    eventually transfer_answers 409 'rent-may?to=bob&amount=1'
+    eventually transfer_answers 422 'car?to=bob&amount=701'
+    eventually transfer_answers 400 'gift?to=bob&amount=-1'
     skip 'bank-run' 'it takes minutes, and BankTests covers it' ;;
   docs/guides/change-the-members.md)
     cp hocon-1 n4.conf
