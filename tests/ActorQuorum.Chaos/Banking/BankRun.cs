@@ -9,10 +9,10 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
 {
     private const double LimitSeconds = 300;
     private const double LongPauseSeconds = 16;
-
-    // Each fault begins while money is moving.
     private const int TransfersBetweenFaults = 20;
+    private const int BurstSize = 120;
 
+    private static readonly TimeSpan s_burstLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly Link[] s_links = [new(1, 2), new(1, 3), new(2, 3)];
 
@@ -47,6 +47,8 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
         var kinds = Enum.GetValues<BankFault>();
         for (var i = 0; i < faults; i++)
         {
+            await StartBurstAsync(customers, $"burst{i}");
+
             // The first round hits the oldest process, because the oldest member runs the shard coordinator.
             var victim = bank.Running[i < kinds.Length ? 0 : random.Next(bank.Running.Count)];
             var (kind, start) = (kinds[i % kinds.Length], Journal.Now);
@@ -71,6 +73,16 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
             accounts with the expected balance: {accounts}
             money gained or lost: {sum - (accounts * Ledger.OpeningBalance)}
             """);
+    }
+
+    /// <summary>Returns in the middle of a burst, so that the fault interrupts transfers in each of their steps.</summary>
+    private async Task StartBurstAsync(Customers customers, string name)
+    {
+        var burst = customers.StartBurst(name, BurstSize, random);
+        _customers = [.. _customers, .. burst];
+        await WaitForHalfAsync().WaitAsync(s_burstLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        async Task WaitForHalfAsync() => _ = await Task.WhenEach(burst).ElementAtAsync(BurstSize / 2);
     }
 
     private async Task InjectAsync(BankFault kind, MemberProcess victim)

@@ -23,16 +23,22 @@ internal sealed class Customers(BankClient client, Ledger ledger)
     /// <summary>Returns one task for each customer. After <see cref="Stop"/>, it ends when its last transfer has an answer.</summary>
     public Task[] Start(Random random) => [.. Enumerable.Range(0, CustomerCount).Select(number => RunAsync(number, new(random.Next())))];
 
+    /// <summary>Sends many transfers at once, and returns one task for each.</summary>
+    public Task[] StartBurst(string name, int count, Random random) => [.. Enumerable.Range(0, count).Select(number =>
+        SendAsync(CreateTransfer($"{name}-{number}", isGuest: number % 4 == 0, random), new(random.Next())))];
+
     public void Stop() => _isStopping = true;
+
+    private static Transfer CreateTransfer(string id, bool isGuest, Random random) =>
+        new(id, isGuest ? GuestPrefix + id : $"a{random.Next(AccountCount)}", $"a{random.Next(AccountCount)}", random.Next(1, 500));
 
     private async Task RunAsync(int customer, Random random)
     {
         List<Transfer> regular = [];
         for (var number = 0; !_isStopping; number++)
         {
-            var (id, isGuest) = ($"{customer}-{number}", random.Next(10) == 0);
-            var from = isGuest ? GuestPrefix + id : $"a{random.Next(AccountCount)}";
-            var transfer = new Transfer(id, from, $"a{random.Next(AccountCount)}", random.Next(1, 500));
+            var isGuest = random.Next(10) == 0;
+            var transfer = CreateTransfer($"{customer}-{number}", isGuest, random);
             await SendAsync(transfer, random);
             if (!isGuest) regular.Add(transfer);
 
